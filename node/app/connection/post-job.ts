@@ -3,7 +3,7 @@ import { withOwnFolder } from '../../core/disk/own-folder.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import type { Submission } from '../submit/job/submission.ts'
 import { VERSION_HEADER } from '../http/version.ts'
-import { versionLine } from '../../core/installation.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 export async function postJob(client: ApiClient, job: Submission, signal: AbortSignal | null = null) {
   const post = async (json: Submission) => {
@@ -13,7 +13,7 @@ export async function postJob(client: ApiClient, job: Submission, signal: AbortS
   if (job.reserveOutput !== true || job.dryRun) return await post(job)
   const status = await client.status.$get(undefined, { init: { signal } })
   await status.arrayBuffer()
-  if (status.headers.get(VERSION_HEADER) === versionLine()) return await post(job)
+  if (status.headers.get(VERSION_HEADER)?.startsWith(`${swarmVersion()} `)) return await post(job)
   // Nodes up to 0.4.0 ignore `reserveOutput`, so jobs of the same second would overwrite each other's results.
   return await withOwnFolder(job.output, async (output) => await post({ ...job, output, reserveOutput: false }))
 }

@@ -1,4 +1,5 @@
 /** Follows a job to its end: passes on its events and its log as they come. */
+import { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { answer, type ApiClient, bytes, NodeAnswerError, serverEvents } from '../../../http/client.ts'
 import { NodeUnreachableError } from '../../../http/unix-fetch.ts'
@@ -38,6 +39,11 @@ const EVENT_TAIL_MS = 2000
  */
 const REPLAY_MS = 500
 
+const QUEUED_EVENTS = 1000
+
+/** After a longer time, as for a question, the job is read again for the next event. */
+const VIEW_AGE_MS = 100
+
 const pause = (ms: number, signal: AbortSignal): Promise<void> => delay(ms, undefined, { signal }).catch(() => {})
 
 /** Timings, and this node's events as the job's provider. Reading the job again for each would delay its log. */
@@ -73,11 +79,20 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
     logged.catch(() => {})
   }
   const handleAll = async (events: AsyncIterable<LogEvent> | Iterable<LogEvent>, stop = both): Promise<void> => {
-    for await (const event of events) {
+    const queue = Readable.from(events, { highWaterMark: QUEUED_EVENTS })
+    let handled = 0
+    // One reading of the job serves all events that had arrived before it.
+    let latest: { view: JobView; covers: number; readAt: number } | undefined
+    for await (const event of queue as AsyncIterable<LogEvent>) {
       if (stop.aborted) return
       shown = event
+      handled++
       if (NOT_SHOWN.test(event.event)) continue
-      const view = await readView()
+      if (latest === undefined || handled > latest.covers || performance.now() - latest.readAt > VIEW_AGE_MS) {
+        const covers = handled + queue.readableLength
+        latest = { view: await readView(), covers, readAt: performance.now() }
+      }
+      const { view } = latest
       if (event.event === 'job:started') followLog()
       if (AFTER_LOG.has(event.event) && logged !== undefined) await Promise.race([logged, pause(LOG_TAIL_MS, both)])
       await options.onEvent(event, view, stop)
