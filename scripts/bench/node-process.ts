@@ -4,10 +4,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { otherClone } from '../../testnet/local/process.ts'
-import { ROOT } from '../root.ts'
-
-export const SWARM: string = join(otherClone ?? ROOT, 'scripts', 'swarm')
+import { SWARM, testnetEnvironment } from '../../testnet/local/process.ts'
 
 /** Options of a node. */
 export interface NodeOptions {
@@ -27,7 +24,6 @@ export interface NodeProcess {
 
 /** Starts a node and waits until it is ready. Rejects with the end of its output if it ends before. */
 export async function startNode({ dataDir, flags = [] }: NodeOptions): Promise<NodeProcess> {
-  const settings = Object.entries(process.env).filter(([name]) => !name.startsWith('SWARM_'))
   const args = [
     'start',
     '--data-dir',
@@ -41,7 +37,7 @@ export async function startNode({ dataDir, flags = [] }: NodeOptions): Promise<N
   ]
   const started = performance.now()
   const child = spawn(SWARM, args, {
-    env: Object.fromEntries(settings),
+    env: testnetEnvironment({}),
     stdio: ['ignore', 'pipe', 'pipe', 'ipc']
   })
   let output = ''

@@ -34,10 +34,11 @@ const MAIN_BENCHES: Entry[] = [
   },
   { names: ['work_folder_ms'], load: async () => (await import('./job/work-folder.ts')).bench },
   {
-    names: ['one_line_s', 'one_line_without_ray_s'],
+    names: ['one_line_s', 'one_line_without_ray_s', 'status_s'],
     isBlackBox: true,
     load: async () => (await import('./job/one-line.ts')).bench
   },
+  { names: ['one_line_over_ssh'], load: async () => (await import('./job/beside-ssh.ts')).bench },
   {
     names: ['edit_upload_kb', 'edit_line_s', 'edit_line_over_empty', 'edit_exit_over_rsync'],
     isBlackBox: true,
@@ -99,7 +100,7 @@ const MAIN_BENCHES: Entry[] = [
 ]
 
 /** What `--against` compares unless metrics are named. It has to stay within ten minutes. */
-export const SHORT_SET: readonly string[] = ['one_line_s', 'one_line_without_ray_s', 'small_files_s']
+export const SHORT_SET: readonly string[] = ['one_line_s', 'one_line_without_ray_s', 'status_s', 'small_files_s']
 
 /** The groups by name. */
 export const BENCH_GROUPS: Readonly<Record<string, readonly Entry[]>> = {

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { identify, type ProcessId } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
 import type { NodePlan } from './plan.ts'
-import { cliMain, inNamespace, testnetEnvironment } from './process.ts'
+import { inNamespace, SWARM, testnetEnvironment } from './process.ts'
 
 /**
  * Runs `swarm start` for a node. Its output goes to `<dataDir>/node.log`, and it continues after this process has
@@ -15,10 +15,13 @@ export function startNode(plan: NodePlan, bootstrap: string[]): ProcessId {
   mkdirSync(plan.dataDir, { recursive: true, mode: 0o700 })
   const log = openSync(join(plan.dataDir, 'node.log'), 'a', 0o600)
   const env = testnetEnvironment({
+    // The launcher would add the settings of the clone's `.env`.
+    ...(plan.main === undefined ? { SWARM_DOT_ENV: '/dev/null' } : {}),
     ...plan.env,
     ...(bootstrap.length > 0 ? { SWARM_BOOTSTRAP: bootstrap.join(',') } : {})
   })
-  const [file, ...args] = inNamespace(plan.namespace, [process.execPath, plan.main ?? cliMain, 'start'])
+  const swarm = plan.main === undefined ? [SWARM] : [process.execPath, plan.main]
+  const [file, ...args] = inNamespace(plan.namespace, [...swarm, 'start'])
   const child = spawn(file ?? 'nsenter', args, { env, stdio: ['ignore', log, log], detached: true })
   closeSync(log)
   child.unref()

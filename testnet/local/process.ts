@@ -1,5 +1,6 @@
 /** Starts and ends the node processes of a testnet, each in its own network namespace. */
 import { fileURLToPath } from 'node:url'
+import { COMMANDS_FOLDER } from '../../node/core/installation.ts'
 import { isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
 
@@ -10,6 +11,9 @@ export const otherClone: string | undefined = process.env['TESTNET_CLONE']
 export const cliMain: string = otherClone
   ? `${otherClone}/node/app/cli/main.ts`
   : fileURLToPath(new URL('../../node/app/cli/main.ts', import.meta.url))
+
+/** The command `swarm` as users start it, with the launcher's settings of Node and glibc. */
+export const SWARM: string = otherClone ? `${otherClone}/scripts/swarm` : `${COMMANDS_FOLDER}/swarm`
 
 /** The environment of a testnet process. It has none of the caller's `SWARM_*` variables. */
 export function testnetEnvironment(extra: Record<string, string>): Record<string, string> {

@@ -1,20 +1,21 @@
-/** From command to exit of a one-line script on the node's own machine, as it is typed, and with `--ray none`. */
+/** From command to exit of a one-line script on the node's own machine, as it is typed, and with `--ray none`; and of `swarm status`. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
-import { testnetEnvironment } from '../../../testnet/local/process.ts'
+import { SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
-import { startNode, SWARM, tempFolders } from '../node-process.ts'
+import { startNode, tempFolders } from '../node-process.ts'
 
-const RUNS = 3
+const RUNS = 5
+const STATUS_RUNS = 11
 /** A person's pause, in which the node prepares for its next job. */
 const PAUSE_MS = 2000
 const FLAGS = { one_line_s: [], one_line_without_ray_s: ['--ray', 'none'] }
 
 export const bench: Bench = {
-  figures: Object.keys(FLAGS).map((name) => ({ name, unit: 's', better: 'less' })),
+  figures: [...Object.keys(FLAGS), 'status_s'].map((name) => ({ name, unit: 's', better: 'less' })),
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()
@@ -35,6 +36,9 @@ export const bench: Bench = {
         report(`${name}: ${(durationMs / 1000).toFixed(2)}`)
         if (round > 0) (runs[name] ??= []).push(durationMs / 1000)
       }
+    await sleep(PAUSE_MS)
+    for (let round = 0; round < STATUS_RUNS; round++)
+      (runs['status_s'] ??= []).push((await execa(SWARM, ['status'], options)).durationMs / 1000)
     return runs
   }
 }

@@ -6,11 +6,11 @@ import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { childrenOf } from '../../../node/machine/privileged/host/process-table.ts'
 import { readText } from '../../../node/machine/privileged/host/read.ts'
 import type { NodePlan } from '../../../testnet/local/plan.ts'
-import { testnetEnvironment } from '../../../testnet/local/process.ts'
+import { SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import { waitForProviders } from '../../../testnet/local/providers.ts'
 import { Testnet } from '../../../testnet/local/testnet.ts'
 import { type Bench, medianInterval } from '../bench.ts'
-import { SWARM, tempFolders } from '../node-process.ts'
+import { tempFolders } from '../node-process.ts'
 
 const PAIRS = 12
 /** A node returns the memory of its start within this time. */
