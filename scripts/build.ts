@@ -7,8 +7,9 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { PACKAGE_BUNDLE } from '../node/core/code/cli-bundle.ts'
 import { sourceOf } from '../node/core/installation.ts'
-import { bundle, bundleClient, bundleMonitor } from './bundle.ts'
+import { bundle, bundleClient, bundleCommands, bundleMonitor } from './bundle.ts'
 import { importsOf } from './imports.ts'
 import { bundleDashboard } from './bundle-dashboard.ts'
 import { prebuildNative } from './native.ts'
@@ -112,6 +113,7 @@ for (const file of globSync(COPIED_FILES, { cwd: ROOT, exclude: ['**/__pycache__
 }
 await prebuildNative(DIST)
 await bundle(DIST, 'node/app/cli/entry.js')
+await bundleCommands(DIST, 'node/app/cli/entry.js', join(DIST, PACKAGE_BUNDLE))
 await bundleMonitor(DIST)
 await bundleClient(DIST, 'node/app/client/index.js')
 writeClientTypes()

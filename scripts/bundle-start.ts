@@ -1,26 +1,26 @@
 /**
- * Puts all that a node loads at its start into one file. esbuild makes a file for each set of modules that parts of the program
+ * Puts all that a program loads at its start into one file. esbuild makes a file for each set of modules that parts of the program
  * share: 400, of which a start loads half. To find and read them took a tenth of its time.
  */
 import { basename } from 'node:path'
 import { build, type BuildOptions, type BuildResult, type Plugin } from 'esbuild'
 
-/** Modules that are imported late, but by every node, without their extension. */
-const AT_START = [
-  ...['node/app/cli/start/command', 'node/app/cli/start/start', 'node/app/http/server', 'node/jobs/create'],
-  ...['node/core/config/options', 'node/network/p2p/outside']
-]
 /** Made here: imports these modules, and puts them where others find them instead of importing them late. */
 const ALL = 'all-at-start.js'
 const FOUND = 'found-at-start.js'
 
-/** @param parts what esbuild has made of `entry.js`, split and not written. @param options for what is made of them */
+/**
+ * @param parts what esbuild has made of `entry.js`, split and not written
+ * @param atStart modules that are imported late but belong to the start, without their extension
+ * @param options for what is made of the parts
+ */
 export async function joinStart(
   { outputFiles, metafile }: BuildResult<{ write: false; metafile: true }>,
+  atStart: readonly string[],
   options: BuildOptions
 ): Promise<void> {
   const outputs = new Map(Object.entries(metafile.outputs).map(([path, output]) => [basename(path), output]))
-  const isAtStart = ({ entryPoint = '' }): boolean => AT_START.includes(entryPoint.replace(/\.[jt]s$/, ''))
+  const isAtStart = ({ entryPoint = '' }): boolean => atStart.includes(entryPoint.replace(/\.[jt]s$/, ''))
   const late = [...outputs].filter(([, output]) => isAtStart(output)).map(([name]) => name)
   const joined = new Set<string>()
   const join = (name: string): void => {

@@ -19,16 +19,54 @@ const BEGINNING = [
   'const require=__createRequire(import.meta.url);'
 ].join(';')
 
+/** Modules that are imported late, but by every node. */
+const NODE_START = [
+  'node/app/cli/start/command',
+  'node/app/cli/start/start',
+  'node/app/http/server',
+  'node/jobs/create',
+  'node/core/config/options',
+  'node/network/p2p/outside'
+]
+/** Modules that are imported late, but by the commands that people wait for most often. */
+const COMMAND_START = [
+  'node/app/cli/program',
+  'node/app/cli/run-file',
+  'node/app/cli/run/run',
+  'node/app/command/no-links',
+  'node/app/cli/own-node/status'
+]
+/** The modules of the two commands that never run from the commands' bundle (cli/main.ts). They would double its size. */
+const UNBUNDLED_COMMANDS = /node\/app\/(?:cli\/start\/start|mcp\/mcp)\.[jt]s$/
+
 /**
  * Writes `entry.js` and the files that it loads later. They work wherever they are copied to together with the folder.
  * @param folder the one with `node/` and `protocol/`: a clone, a copy of it, or `dist` of a package
  * @param entry a module below it
  */
 export async function bundle(folder: string, entry: string, to = join(folder, 'bundle')): Promise<Metafile> {
-  const options: BuildOptions = { ...common(folder, to), target: 'node24' }
-  const entryPoints = { entry: join(folder, entry) }
-  const parts = await build({ ...options, entryPoints, splitting: true, write: false, metafile: true })
-  await joinStart(parts, { ...options, banner: { js: BEGINNING } })
+  return await bundleInParts(join(folder, entry), NODE_START, common(folder, to))
+}
+
+/** Like `bundle`, for the commands. */
+export async function bundleCommands(folder: string, entry: string, to: string): Promise<Metafile> {
+  const leaveOut: Plugin = {
+    name: 'unbundled commands',
+    setup({ onResolve }) {
+      onResolve({ filter: /\/(?:start|mcp)\.[jt]s$/ }, ({ path, resolveDir }) => {
+        const file = join(resolveDir, path)
+        return UNBUNDLED_COMMANDS.test(file) ? { path: relative(to, file), external: true } : undefined
+      })
+    }
+  }
+  const options = { ...common(folder, to), plugins: [leaveOut, ownPlaces(folder, to)] }
+  return await bundleInParts(join(folder, entry), COMMAND_START, options)
+}
+
+async function bundleInParts(entry: string, atStart: readonly string[], given: BuildOptions): Promise<Metafile> {
+  const options: BuildOptions = { ...given, target: 'node24' }
+  const parts = await build({ ...options, entryPoints: { entry }, splitting: true, write: false, metafile: true })
+  await joinStart(parts, atStart, { ...options, banner: { js: BEGINNING } })
   return parts.metafile
 }
 

@@ -89,7 +89,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 
   'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
   'node/core/chain': local('payment'),
-  'node/core/code': [...cli('update/update'), ...PACKAGE],
+  'node/core/code': [...cli('update/update'), ...PACKAGE, 'scripts/bundle-cli.system.test.ts'],
   'node/core/config': [REFUSALS],
   'node/core/disk': ['node/jobs/failing-disk.system.test.ts'],
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { isWritable } from '../../machine/privileged/host/read.ts'
 import type { Listing } from './files.ts'
-import { readNote, readStamps, type Source, type Stamps, writeStamps } from './note.ts'
+import { readNote, readStamps, type Source, writeStamps } from './note.ts'
+import { areSame, stamp, type Stamps } from './stamps.ts'
 
 /**
  * Whether a copy has the files of its source as they are now.
@@ -30,17 +31,6 @@ export function isUpToDate(
 /** A link needs no stamp: if its file is replaced, the folder changes. Without them, each start looks at half as many. */
 export function look(root: string, { files, links, folders }: Listing, isLinked: boolean): Stamps {
   return [...folders, ...links, ...(isLinked ? [] : files)].map((path) => stamp(root, path))
-}
-
-/** Whether all these paths are as they were. For all files of a node that takes 20 ms of a core. */
-export function areSame(root: string, stamps: Stamps): boolean {
-  return stamps.every((before) => stamp(root, before.slice(before.indexOf('/') + 1)) === before)
-}
-
-/** Begins with a slash if there is no such file. */
-function stamp(root: string, path: string): string {
-  const stats = lstatSync(join(root, path), { throwIfNoEntry: false })
-  return stats === undefined ? `/${path}` : `${stats.ino} ${stats.size} ${stats.mtimeMs}/${path}`
 }
 
 /** Whether both places have the same files with the same content. */

@@ -12,10 +12,11 @@ import { existsSync, readdirSync, readlinkSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { areSame, isUpToDate, look } from './changes.ts'
+import { isUpToDate, look } from './changes.ts'
 import * as files from './files.ts'
 import { readNote, type Source, writeNote, writeStamps } from './note.ts'
 import { type Content, foldersIn, leave, removeUnused, useFolder } from './shared-folder.ts'
+import { areSame } from './stamps.ts'
 
 /** Names a copy that was made elsewhere, or an image's files. It is no setting, so it does not begin with SWARM_. */
 export const GIVEN_COPY = 'COPY_OF_SWARM'

@@ -4,9 +4,10 @@ import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { areSame, isUpToDate, look as stampsOf } from './changes.ts'
+import { isUpToDate, look as stampsOf } from './changes.ts'
 import { ownFiles } from './files.ts'
-import { readNote, type Source, type Stamps } from './note.ts'
+import { readNote, type Source } from './note.ts'
+import { areSame, type Stamps } from './stamps.ts'
 import type { InstalledSchema } from './schema.ts'
 
 const execute = promisify(execFile)

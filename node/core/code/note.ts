@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { readJsonSync } from '../text/json.ts'
+import type { Stamps } from './stamps.ts'
 
 /** Where Swarm is installed. */
 export interface Source {
@@ -18,12 +19,6 @@ export interface CopyNote extends Source {
   /** Whether the files are hard links, so that a change inside of one is seen in both places. */
   isLinked: boolean
 }
-
-/**
- * What files and folders were like: `inode size time/path` for each. An object with 2,000 keys would cost every node
- * some memory for good.
- */
-export type Stamps = string[]
 
 const NOTE = 'copied-from.json'
 const STAMPS = 'stamps.json'

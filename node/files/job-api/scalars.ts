@@ -1,5 +1,5 @@
 /** Receives the scalars of `node/python/_swarm_scalars` as `POST /scalars`, and limits what goes to the requester. */
-import { z } from 'zod'
+import * as z from 'zod'
 import {
   curveKey,
   isCurve,

@@ -1,7 +1,7 @@
 /** Talks to `node/python/_swarm_setup`. The job can tamper with that process, so the node only stores its bytes. */
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { z } from 'zod'
+import * as z from 'zod'
 import { fieldsIn } from '../../core/text/json.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'

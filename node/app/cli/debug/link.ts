@@ -1,6 +1,6 @@
 /** The connection to `_swarm_debug/relay.py` on one provider. Each line has the number of a stop, and a JSON message. */
 import type { Duplex } from 'node:stream'
-import { z } from 'zod'
+import * as z from 'zod'
 import { runRemotely } from '../copy/remote-program.ts'
 
 /** The first process that stops links its Python here. Before that, the relay does not start. */

@@ -1,5 +1,5 @@
 /** A connection to `_swarm_dev/mirror.py`, which changes and reads the files of a session. Its answers are untrusted. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { RemoteProgram } from '../copy/remote-program.ts'
 
 const SILENCE_MS = 60_000

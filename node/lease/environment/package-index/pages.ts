@@ -1,6 +1,6 @@
 /** Reads and writes the pages of the simple repository API, as HTML (PEP 503) and JSON (PEP 691). */
 import { unescape as unescapeUrl } from 'node:querystring'
-import { z } from 'zod'
+import * as z from 'zod'
 import { normalName } from '../packages/requirements.ts'
 
 export const JSON_PAGE = 'application/vnd.pypi.simple.v1+json'

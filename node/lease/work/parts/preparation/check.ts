@@ -4,7 +4,7 @@
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { Feature, needsConda } from '../../../../../protocol/fit/features.ts'
 import { valueIn } from '../../../../core/text/json.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'

@@ -1,5 +1,5 @@
 /** Installs the job's working directory into its venv, as `pip install -e . --no-deps` does. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { reply } from '../../../../files/job-api/route.ts'
 import { release } from '../../../../files/web/web-client.ts'

@@ -5,7 +5,7 @@
  */
 import { appendFile, open, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { EndCause, type Outcome, type PeerId } from '../../../../../protocol/messages/messages.ts'
 import { unlessAborted } from '../../../../core/shared-work.ts'
 import { pause } from '../../../../core/waiting.ts'
