@@ -53,6 +53,8 @@ export type Effect =
       /** What is reserved for a packed job. `units` is then the unit that it shares. */
       slot?: UnitOffer
       archive: Blob
+      /** From `Award.groupList`. */
+      groupList?: string
       job: JobId
       attempt: number
       trace: string

@@ -1,7 +1,7 @@
 /** A job as its requester describes it. */
 import type { Preference } from './market/ranker.ts'
 import type { JobVolume } from './market/volumes.ts'
-import type { Blob, Dataset, JobId, PeerId, Requirements } from './messages/messages.ts'
+import type { Blob, Dataset, Digest, JobId, PeerId, Requirements } from './messages/messages.ts'
 import type { PriceRange } from './payment/prices.ts'
 import type { Split, Stage } from './fit/split.ts'
 
@@ -11,6 +11,8 @@ export interface JobSpec {
   needs: Requirements
   command: string[]
   archive: Blob
+  /** For `Award.groupList`. */
+  groupList?: Digest
   /** The requirements file, whose digest is `needs.requirements`. */
   requirements?: Blob
   /** Explains to the user how `needs.gpus.minDriver` was derived from the requirements. Absent if the user set it. */

@@ -2889,6 +2889,9 @@ export namespace swarm {
         /** Award payer. */
         payer?: (string|null);
 
+        /** Award groupList. */
+        groupList?: (string|null);
+
         /**
          * Encodes the specified Award message. Does not implicitly {@link swarm.Award.verify|verify} messages.
          * @param message Award message or plain object to encode
@@ -2956,6 +2959,9 @@ export namespace swarm {
 
             /** Award payer */
             payer?: (string|null);
+
+            /** Award groupList */
+            groupList?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -5687,6 +5687,7 @@ Award.prototype.trace = "";
 Award.prototype.round = null;
 Award.prototype.payment = null;
 Award.prototype.payer = null;
+Award.prototype.groupList = null;
 
 let $oneOfFields;
 
@@ -5705,6 +5706,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Award.prototype, "_payer", {
 get: $util.oneOfGetter($oneOfFields = ["payer"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Award.prototype, "_groupList", {
+get: $util.oneOfGetter($oneOfFields = ["groupList"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -5735,6 +5742,8 @@ if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
 $root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
 if (message.payer != null && $Object.hasOwnProperty.call(message, "payer"))
 writer.uint32(970).string(message.payer);
+if (message.groupList != null && $Object.hasOwnProperty.call(message, "groupList"))
+writer.uint32(1362).string(message.groupList);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5846,6 +5855,13 @@ message.payer = reader.stringVerify();
 message._payer = "payer";
 continue;
 }
+case 170: {
+if (wireType !== 2)
+break;
+message.groupList = reader.stringVerify();
+message._groupList = "groupList";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5909,6 +5925,8 @@ if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
 object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
 if (message.payer != null && $Object.hasOwnProperty.call(message, "payer"))
 object.payer = message.payer;
+if (message.groupList != null && $Object.hasOwnProperty.call(message, "groupList"))
+object.groupList = message.groupList;
 return object;
 };
 

@@ -1,5 +1,16 @@
 /** Messages up to a hold: adverts, offers, bids, awards, grants and refusals. */
-import type { Blob, OfAttempt, OfLease, PeerId, Requirements, Signed, UdpReach, UnitOffer, Versions } from './common.ts'
+import type {
+  Blob,
+  Digest,
+  OfAttempt,
+  OfLease,
+  PeerId,
+  Requirements,
+  Signed,
+  UdpReach,
+  UnitOffer,
+  Versions
+} from './common.ts'
 import type { SpeedNote, ReceiptSignature } from './end.ts'
 import type { Address, Payee, Payment, Voucher } from './payment.ts'
 
@@ -168,6 +179,8 @@ export interface Award extends OfAttempt {
   needs: Requirements
   priceMicroPerGpuHour: number
   archive: Blob
+  /** The SHA-256 of the archive's group list, by which a patch is verified. Absent: there is no patch. */
+  groupList?: Digest
   trace: string
   /** Absent: the price is in credits. */
   payment?: Payment

@@ -40,7 +40,7 @@ const MAIN_BENCHES: Entry[] = [
   },
   { names: ['one_line_over_ssh'], load: async () => (await import('./job/beside-ssh.ts')).bench },
   {
-    names: ['edit_upload_kb', 'edit_line_s', 'edit_line_over_empty', 'edit_exit_over_rsync'],
+    names: ['edit_upload_kb', 'edit_line_s', 'edit_line_over_empty', 'edit_exit_over_rsync', 'edit_large_over_small'],
     isBlackBox: true,
     load: async () => (await import('./job/upload.ts')).bench
   },

@@ -1,6 +1,16 @@
 /** Incremental uploads between real nodes. The tests build on each other. */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, globSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  globSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { projectFile, writeProject } from '../../node/files/transfer/upload/_projects.ts'
@@ -30,10 +40,18 @@ test.after.always(async () => {
 
 const cached = ({ dataDir }: NodePlan): string[] => globSync(join(dataDir, 'upload-cache', '*'))
 
-async function run(...flags: string[]) {
+const archivesAt = (node: NodePlan): string[] => cached(node).filter((path) => !path.includes('/tree-'))
+const described = (): string => execFileSync('sh', ['-c', DESCRIBE], { cwd: dir, encoding: 'utf8' })
+const edit = (): void => appendFileSync(projectFile(dir, 10), 'one more line\n')
+
+async function runFrom(node: NodePlan, ...flags: string[]) {
   const small = ['-y', '--ray', 'none', '--cpus', '1', '--memory', '300MB', '-C', dir, '--output', stage.output()]
   const script = `${DESCRIBE}; echo spoiled >> part0/file5.txt; rm part0/file6.txt`
-  return await stage.swarm(stage.requester, 'run', ...small, ...flags, '--', 'sh', '-c', script)
+  return await stage.swarm(node, 'run', ...small, ...flags, '--', 'sh', '-c', script)
+}
+
+async function run(...flags: string[]) {
+  return await runFrom(stage.requester, ...flags)
 }
 
 /** Checks that a job sees the local files. Returns the share of them that was sent. */
@@ -41,7 +59,7 @@ async function upload(t: ExecutionContext, to: NodePlan, ...flags: string[]): Pr
   const before = sentBytes(stage.requester)
   const { code, stdout, stderr } = await run('--only', stage.peerOf(to), ...flags)
   t.is(code, 0, stderr)
-  t.true(stdout.includes(execFileSync('sh', ['-c', DESCRIBE], { cwd: dir, encoding: 'utf8' })), stdout)
+  t.true(stdout.includes(described()), stdout)
   const bytes = sentBytes(stage.requester) - before
   t.log(`${bytes} bytes`)
   return bytes / PACKED_BYTES
@@ -56,10 +74,11 @@ it(`${NEEDS} only changes go to an own machine, whatever the last job did to its
   symlinkSync('file2.txt', projectFile(dir, 3))
   const inodes = (): number[] =>
     globSync(`${own.dataDir}/upload-cache/tree-*/files/part3/*`).map((file) => statSync(file).ino)
-  const before = inodes()
+  const [before, archives] = [inodes(), archivesAt(own)]
   t.true((await upload(t, own)) < 0.1)
   t.is(before.length, 50)
   t.deepEqual(inodes(), before, 'unchanged files were not unpacked again')
+  t.deepEqual(archivesAt(own), archives, 'the archive was not rebuilt')
 })
 
 it(`${NEEDS} a stranger keeps nothing, and the provider with the directory has the shorter transfer`, async (t) => {
@@ -72,8 +91,42 @@ it(`${NEEDS} a stranger keeps nothing, and the provider with the directory has t
   t.true(msOf(own) === 0 && msOf(stranger) > 0, stdout)
 })
 
+it(`${NEEDS} members of one job get a patch or the whole archive, and see the same files`, async (t) => {
+  renameSync(projectFile(dir, 11), join(dir, 'part1', 'moved'))
+  const archives = archivesAt(own)
+  const { code, stdout, stderr } = await run('--nodes', '2', '--per-node')
+  t.is(code, 0, stderr)
+  t.is(stdout.split(described()).length - 1, 2, stdout)
+  t.deepEqual(archivesAt(own), archives)
+})
+
+it(`${NEEDS} a node runs its own edits, with and without a cached tree`, async (t) => {
+  for (const hasTree of [true, true, false]) {
+    edit()
+    if (!hasTree) for (const path of cached(stranger)) rmSync(path, { recursive: true })
+    const { code, stdout, stderr } = await runFrom(stranger, '--only', stage.peerOf(stranger))
+    t.true(code === 0 && stdout.includes(described()), stdout + stderr)
+  }
+})
+
+it(`${NEEDS} a patch that waits for its provider outlasts later edits and a crash of both nodes`, async (t) => {
+  await stage.testnet.kill(own)
+  edit()
+  const expected = described()
+  const { stdout, stderr } = await run('--only', stage.peerOf(own), '--wait', '2m', '--detach')
+  const job = /j-[0-9a-f]{16}/.exec(stdout + stderr)?.[0] ?? stderr
+  edit()
+  await stage.testnet.kill(stage.requester)
+  for (const node of [own, stage.requester]) await stage.testnet.start(node)
+  t.like(await stage.waitForEnd(stage.requester, job), { outcome: { cause: 'succeeded' } })
+  t.true((await stage.swarm(stage.requester, 'job', 'logs', job)).stdout.includes(expected))
+  t.deepEqual(globSync(join(stage.requester.dataDir, 'blobs', '.base-*')), [])
+})
+
 it(`${NEEDS} a damaged cache is repaired, and a deletion request empties it`, async (t) => {
-  writeFileSync(cached(own).find((path) => !path.includes('/tree-')) ?? '', Buffer.alloc(50_000), { flag: 'r+' })
+  writeFileSync(archivesAt(own)[0] ?? '', Buffer.alloc(50_000), { flag: 'r+' })
+  // The first file's old entry is read from the damaged part.
+  chmodSync(projectFile(dir, 0), 0o755)
   const share = await upload(t, own)
   t.true(share > 0.1 && share < 0.9)
   t.true((await upload(t, own, '--forget')) > 0.9)

@@ -1,6 +1,7 @@
 /** Finds the groups of `pack-groups.ts` in an archive. Each holds whole entries, so any selection of them is an archive too. */
 import { createHash } from 'node:crypto'
 import { open, writeFile } from 'node:fs/promises'
+import { piecesOf, readRange } from '../../core/disk/ranges.ts'
 import { ARCHIVE_LIMITS } from './limits.ts'
 import { blockBytes, FRAME_END, FRAME_START, isGroupStart, isSegmented } from './segments.ts'
 
@@ -10,8 +11,10 @@ const LOOKAHEAD_BYTES = 64
 
 export interface GroupedArchive {
   file: string
-  /** By the SHA-256 of their bytes, in the order of the file. */
-  groups: Map<string, { at: number; length: number }>
+  /** Has the groups that were added since `file` was received. */
+  patchFile?: string
+  /** By the SHA-256 of their bytes, in the order of the archive. */
+  groups: Map<string, { at: number; length: number; isInPatch?: boolean }>
 }
 
 /** An archive that was not packed in segments has no groups. */
@@ -42,15 +45,15 @@ export async function readGroups(file: string): Promise<GroupedArchive> {
 
 /** Writes an archive with the groups of `source` that `other` lacks. @throws Error if they have changed on the disk */
 export async function writeDifference(source: GroupedArchive, other: GroupedArchive, file: string): Promise<void> {
-  await using handle = await open(source.file)
+  await using base = await open(source.file)
+  await using patch = source.patchFile === undefined ? undefined : await open(source.patchFile, 'a+', 0o600)
   async function* blocks(): AsyncGenerator<Buffer> {
     yield FRAME_START
-    for (const [digest, { at, length }] of source.groups) {
+    for (const [digest, { at, length, isInPatch }] of source.groups) {
       if (other.groups.has(digest)) continue
       const hash = createHash('sha256')
-      for (let done = 0; done < length; done += PIECE_BYTES) {
-        const piece = Buffer.alloc(Math.min(PIECE_BYTES, length - done))
-        await handle.read(piece, 0, piece.length, at + done)
+      for (const range of piecesOf({ at, length }, PIECE_BYTES)) {
+        const piece = await readRange(isInPatch === true ? (patch ?? base) : base, range)
         hash.update(piece)
         yield piece
       }

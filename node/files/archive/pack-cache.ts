@@ -1,6 +1,12 @@
 /** Remembers the last archive of a few directories, so that unchanged files are neither read nor compressed again. */
-import { closeSync, openSync, readSync, type Stats, statfsSync } from 'node:fs'
+import { randomUUID } from 'node:crypto'
+import { closeSync, linkSync, openSync, readSync, rmSync, type Stats, statfsSync } from 'node:fs'
+import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import type { Blob } from '../../../protocol/messages/messages.ts'
+import type { ArchiveDigest } from './patch/archive-digest.ts'
+import type { ListedGroup } from './patch/group-list.ts'
+import { damagedError, type Run } from './patch/patch-file.ts'
 
 const MAX_DIRECTORIES = 4
 const KEEP_MS = 3_600_000
@@ -15,9 +21,9 @@ export const SETTLE_MS = 60_000
 const RELIABLE_TYPES = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x794c7630]
 
 /** A few consecutive entries in an archive. */
-export interface PackedGroup {
-  at: number
-  length: number
+export interface PackedGroup extends Run, ListedGroup {
+  /** The paths and stamps of its entries. Absent if one of them changed while it was read. */
+  key: string | undefined
   /** CRC-32 of those bytes, and of the files' content. */
   packedCrc: number
   contentCrc: number
@@ -50,27 +56,24 @@ function hasReliableStamps(file: string | Buffer): boolean {
 }
 
 /** Holds the file open, so it outlives its job, and nothing is left after a crash. */
-export class EarlierArchive implements Disposable {
-  /** By the paths and stamps of their entries. */
-  readonly groups: ReadonlyMap<string, PackedGroup>
+export class GroupFile implements Disposable {
   readonly #fd: number
   readonly #buffer = Buffer.allocUnsafe(PIECE_BYTES)
 
-  constructor(file: string, groups: ReadonlyMap<string, PackedGroup>) {
+  constructor(file: string) {
     this.#fd = openSync(file, 'r')
-    this.groups = groups
   }
 
-  /** The bytes of a group; each piece overwrites the last. Returns whether they were intact. */
-  *read({ at, length, packedCrc }: PackedGroup): Generator<Buffer, boolean> {
+  /** The bytes of a group; each piece overwrites the last. @throws ArchiveError damaged */
+  *read({ at, length, packedCrc }: PackedGroup): Generator<Buffer> {
     let crc = 0
     for (let done = 0; done < length; done += PIECE_BYTES) {
       const piece = this.#buffer.subarray(0, Math.min(PIECE_BYTES, length - done))
-      if (readSync(this.#fd, piece, 0, piece.length, at + done) < piece.length) return false
+      if (readSync(this.#fd, piece, 0, piece.length, at + done) < piece.length) break
       crc = crc32(piece, crc)
       yield piece
     }
-    return crc === packedCrc
+    if (crc !== packedCrc) throw damagedError()
   }
 
   [Symbol.dispose](): void {
@@ -78,12 +81,69 @@ export class EarlierArchive implements Disposable {
   }
 }
 
+/** The last archive of a directory that was written whole. */
+export class BaseArchive extends GroupFile {
+  readonly blob: Blob
+  /** A hard link, from which later jobs get their own. Without it, there are no patches. */
+  readonly link: string | undefined
+
+  constructor(file: string, blob: Blob, linkDir: string | undefined) {
+    super(file)
+    this.blob = blob
+    this.link = linkDir === undefined ? undefined : tryLink(file, join(linkDir, `.base-${randomUUID()}`))
+  }
+
+  override [Symbol.dispose](): void {
+    super[Symbol.dispose]()
+    try {
+      if (this.link !== undefined) rmSync(this.link)
+    } catch {
+      // The next start of the node deletes it.
+    }
+  }
+}
+
+function tryLink(file: string, link: string): string | undefined {
+  try {
+    linkSync(file, link)
+    return link
+  } catch {
+    return undefined
+  }
+}
+
+export class EarlierArchive implements Disposable {
+  readonly groups: ReadonlyMap<string | undefined, PackedGroup>
+  readonly digest: ArchiveDigest
+  /** See `PasswordOptions`. */
+  readonly clean: Map<string, string>
+  readonly patch: GroupFile | undefined
+  /** The next archive takes it over, if that is a patch too. */
+  base: BaseArchive | undefined
+
+  constructor(groups: readonly PackedGroup[], parts: Pick<EarlierArchive, 'digest' | 'clean' | 'patch' | 'base'>) {
+    this.groups = new Map(groups.map((group) => [group.key, group]))
+    this.digest = parts.digest
+    this.clean = parts.clean
+    this.patch = parts.patch
+    this.base = parts.base
+  }
+
+  [Symbol.dispose](): void {
+    this.base?.[Symbol.dispose]()
+    this.patch?.[Symbol.dispose]()
+  }
+}
+
 export class PackCache {
   readonly now: () => number
+  readonly linkDir: string | undefined
   readonly #archives = new Map<string, { archive: EarlierArchive; timer: NodeJS.Timeout }>()
 
-  constructor(now: () => number = Date.now) {
+  /** @param linkDir for the links to bases. Its owner deletes those that a crash has left */
+  constructor(now: () => number = Date.now, linkDir?: string) {
     this.now = now
+    this.linkDir = linkDir
   }
 
   /** The caller then owns the archive. */

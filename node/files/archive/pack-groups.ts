@@ -1,10 +1,11 @@
 /** Compresses entries in small groups whose borders depend only on names and sizes, and reuses those that are unchanged. */
+import { createHash } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync, readSync, type Stats } from 'node:fs'
 import { crc32 } from 'node:zlib'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { nameOf, pathIn, shownName } from './byte-names.ts'
 import { ArchiveError } from './errors.ts'
-import { type EarlierArchive, type PackedGroup, settledAt, stampOf } from './pack-cache.ts'
+import { type EarlierArchive, type GroupFile, type PackedGroup, settledAt, stampOf } from './pack-cache.ts'
 import { compressEntries, compressLongEntries, FRAME_START } from './segments.ts'
 import { goneText, isGone, type SelectedEntry, unreadable } from './select.ts'
 import { ChangedError, entryHeader, GREW, paddingOf, type WrittenFiles } from './write-tar.ts'
@@ -27,10 +28,10 @@ interface ReadMember extends Member {
   bytes: Buffer
 }
 
-/** Makes the blocks between `FRAME_START` and `FRAME_END`. */
+/** Makes the blocks between `FRAME_START` and `FRAME_END`, without the groups that the earlier archive's base has. */
 export class GroupPacker {
-  /** For the next `EarlierArchive`. */
-  readonly groups: Map<string, PackedGroup> = new Map()
+  /** All groups, in their order. */
+  readonly groups: PackedGroup[] = []
   readonly #written: WrittenFiles
   readonly #earlier: EarlierArchive | undefined
   readonly #isSettled: ReturnType<typeof settledAt>
@@ -48,19 +49,26 @@ export class GroupPacker {
     for (const members of this.#groupsOf(dir, entries)) {
       const key = members.map(({ path, info }) => `${path}\0${stampOf(info)}`).join('\0')
       const known = this.#earlier?.groups.get(key)
-      const isSettled = members.every(({ path, info }) => this.#isSettled(pathIn(dir, path), info))
-      const group = { at: this.#at, length: 0, packedCrc: 0, contentCrc: 0, isSettled }
+      const isSettled =
+        known?.isSettled === true || members.every(({ path, info }) => this.#isSettled(pathIn(dir, path), info))
+      const place = { isInBase: false, at: this.#at, length: 0 }
+      const group: PackedGroup = { ...place, key, digest: '', packedCrc: 0, contentCrc: 0, isSettled }
       const notes = this.#written.leftOut.length
       const fresh = known?.isSettled === true ? undefined : this.#compress(dir, members, group, known)
       if (fresh === undefined) for (const blocks of this.#reuse(members, group, known as PackedGroup)) yield blocks
-      else
+      else {
+        const hash = createHash('sha256')
         for await (const blocks of fresh) {
           group.length += blocks.length
           group.packedCrc = addCrc(group.packedCrc, blocks)
+          hash.update(blocks)
           yield blocks
         }
-      this.#at += group.length
-      if (this.#written.leftOut.length === notes) this.groups.set(key, group)
+        group.digest = hash.digest('base64')
+      }
+      if (!group.isInBase) this.#at += group.length
+      if (this.#written.leftOut.length !== notes) group.key = undefined
+      if (group.length > 0) this.groups.push(group)
       await this.#pause()
     }
   }
@@ -68,8 +76,8 @@ export class GroupPacker {
   *#groupsOf(dir: string, entries: readonly SelectedEntry[]): Generator<Member[]> {
     let members: Member[] = []
     let bytes = 0
-    for (const { path, type } of entries) {
-      const info = this.#unlessGone(dir, path, () => lstatSync(pathIn(dir, path)))
+    for (const { path, type, info: selected } of entries) {
+      const info = selected ?? this.#unlessGone(dir, path, () => lstatSync(pathIn(dir, path)))
       if (info === undefined) continue
       const isSameType = type === 'file' ? info.isFile() : type === 'link' ? info.isSymbolicLink() : info.isDirectory()
       if (!isSameType) throw new ChangedError(path)
@@ -106,10 +114,13 @@ export class GroupPacker {
 
   *#reuse(members: Member[], group: PackedGroup, known: PackedGroup): Generator<Buffer> {
     group.length = known.length
+    group.digest = known.digest
     group.packedCrc = known.packedCrc
+    group.isInBase = known.isInBase
     this.#count(members)
-    // The next try has no earlier archive.
-    if (!(yield* (this.#earlier as EarlierArchive).read(known))) throw new ChangedError(members[0]?.path ?? '')
+    const { patch } = this.#earlier as EarlierArchive
+    if (known.isInBase) group.at = known.at
+    else yield* (patch as GroupFile).read(known)
   }
 
   #count(members: readonly Member[]): void {

@@ -1,21 +1,25 @@
 /** Packs a folder as tar + zstd, named by its SHA-256. That depends on modification times; `digestOfContent` does not. */
-import { createHash, randomUUID } from 'node:crypto'
-import { mkdir, open, rename, rm } from 'node:fs/promises'
+import { randomUUID } from 'node:crypto'
+import { link, mkdir, open, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Blob } from '../../../protocol/messages/messages.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
-import { writeAll } from '../../core/disk/file-bytes.ts'
+import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
+import { digestOfGroups } from './patch/archive-digest.ts'
 import { shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
+import { groupListOf, lengthOf } from './patch/group-list.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
-import { EarlierArchive, type PackCache } from './pack-cache.ts'
+import { BaseArchive, EarlierArchive, GroupFile, type PackCache, type PackedGroup } from './pack-cache.ts'
 import { GroupPacker } from './pack-groups.ts'
+import { appendRuns } from './patch/patch-file.ts'
 import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
 import { ChangedError, type WrittenFiles } from './write-tar.ts'
 import { passwordWarnings } from './passwords.ts'
 
 export interface PackedArchive {
-  /** Absolute path, `<into>/<sha256>.tar.zst`. */
+  /** Absolute path, `<into>/<sha256>.tar.zst`. With `parts`, it is not written. */
   file: string
   /** SHA-256 of the file, as lower-case hex digits. */
   sha256: string
@@ -26,6 +30,10 @@ export interface PackedArchive {
   leftOut: string[]
   /** About what the upload does contain, such as a password. */
   uploadWarnings?: string[] | undefined
+  /** With `mayPatch`, for a large archive: see `group-list.ts`. */
+  groupList?: Buffer
+  /** With `mayPatch`, if little has changed: the files in `into` that `patch-file.ts` makes the archive from. */
+  parts?: Record<'base' | 'patch', Blob & { file: string }>
 }
 
 export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'maxEntries'>> {
@@ -41,10 +49,20 @@ export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'm
   isOwn?: boolean
   /** Makes packing the same folder again faster. The archive is the same without it. */
   cache?: PackCache
+  /** Whether the caller can use `parts` in place of `file`. */
+  mayPatch?: boolean
   signal?: AbortSignal
 }
 
 const WRITE_BYTES = 1 << 20
+const FRAME_BYTES = FRAME_START.length + FRAME_END.length
+
+/** A smaller archive is written and verified in a few milliseconds. */
+const MIN_BASE_BYTES = 1 << 20
+/** Assembling a larger one could take longer than a provider waits for its first bytes. */
+const MAX_BASE_BYTES = 1 << 30
+/** Once more than this share of a base was added or removed, the archive is written whole and becomes the next base. */
+const MAX_PATCH_SHARE = 1 / 8
 
 /** So often a folder is packed anew if a file in it changed while it was read. */
 const MAX_TRIES = 3
@@ -59,7 +77,9 @@ export async function packDirectory(dir: string, options: PackOptions): Promise<
     try {
       return await packOnce(dir, options)
     } catch (error) {
-      if (!(error instanceof ChangedError) || tries === MAX_TRIES) throw error
+      // The next try has no earlier archive.
+      const isDamaged = error instanceof ArchiveError && error.code === ArchiveErrorCode.damaged
+      if (!(error instanceof ChangedError || isDamaged) || tries === MAX_TRIES) throw error
     }
   }
 }
@@ -79,34 +99,32 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     dir === ''
       ? { entries: [], leftOut: [], warnings: [] }
       : await selectEntries(dir, { maxEntries, without, isOwn, signal })
-  if (isOwn !== false) warnings.push(...(await passwordWarnings(dir, entries)))
+  using earlier = cache?.take(dir)
+  const [clean, nowAt] = [earlier?.clean ?? new Map<string, string>(), cache?.now() ?? 0]
+  if (isOwn !== false) warnings.push(...(await passwordWarnings(dir, entries, { clean, nowAt })))
   const partial = join(into, `.partial-${randomUUID()}`)
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
-  using earlier = cache?.take(dir)
-  const packer = new GroupPacker(written, earlier, cache?.now() ?? 0)
+  const packer = new GroupPacker(written, earlier, nowAt)
   try {
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {
-      yield FRAME_START
       for (const folder of alsoFrom) {
         const { entries: more } = await selectEntries(folder, { maxEntries, isOwn: false })
         yield* packer.pack(folder, more)
       }
       yield* packer.pack(dir, entries)
-      yield FRAME_END
     }
-    const { sha256, sizeBytes } = await write(source(), partial, signal, (packedBytes) => {
+    const check = (packedBytes: number): void => {
       if (packedBytes > maxBytes) throw tooLarge(dir, entries, maxBytes)
-    })
+    }
+    await write(source(), partial, signal, check)
+    const sizeBytes = lengthOf(packer.groups) + FRAME_BYTES
+    check(sizeBytes)
     const { maxUnpackedBytes } = limitsFor(sizeBytes)
     if (written.bytes > maxUnpackedBytes) throw tooLarge(dir, entries, maxUnpackedBytes, 'unpacks')
-    const file = join(into, `${sha256}.tar.zst`)
-    await rename(partial, file)
-    if (dir !== '') cache?.put(dir, new EarlierArchive(file, packer.groups))
+    const stored = await store({ dir, partial, groups: packer.groups, sizeBytes, earlier, clean }, options)
     return {
-      file,
-      sha256,
-      sizeBytes,
+      ...stored,
       files: written.files,
       leftOut,
       ...(warnings.length > 0 && { uploadWarnings: warnings })
@@ -114,25 +132,92 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   } catch (cause) {
     throw isDiskFull(cause) ? noRoom(into, cause) : cause
   } finally {
-    await rm(partial, { force: true })
+    for (const file of [partial, `${partial}-whole`]) await rm(file, { force: true })
   }
 }
 
-/** Writes and hashes an archive. `check` gets the number of bytes so far. */
+interface PackedGroups extends Pick<EarlierArchive, 'clean'> {
+  dir: string
+  /** An archive of the groups that are not in the base. */
+  partial: string
+  groups: PackedGroup[]
+  sizeBytes: number
+  earlier: EarlierArchive | undefined
+}
+
+/** Keeps the archive as a patch or whole, and gives it to the cache. */
+async function store(
+  { dir, partial, groups, sizeBytes, earlier, clean }: PackedGroups,
+  { into, cache, mayPatch = false, signal }: PackOptions
+): Promise<Pick<PackedArchive, 'file' | 'sha256' | 'sizeBytes' | 'groupList' | 'parts'>> {
+  using added = new GroupFile(partial)
+  const base = earlier?.base
+  const read = (group: PackedGroup): Iterable<Buffer> => (group.isInBase ? (base as GroupFile) : added).read(group)
+  const digest = await digestOfGroups(groups, read, earlier?.digest)
+  const blob = { sha256: digest.sha256, sizeBytes }
+  const file = join(into, `${blob.sha256}.tar.zst`)
+  const isLarge = sizeBytes >= MIN_BASE_BYTES
+  const archive = { file, ...blob, ...(mayPatch && isLarge && { groupList: groupListOf(groups) }) }
+
+  const parts = mayPatch && base !== undefined ? await asPatch(partial, groups, base, into) : undefined
+  if (parts !== undefined && earlier !== undefined) {
+    cache?.put(dir, new EarlierArchive(groups, { digest, clean, base, patch: new GroupFile(parts.patch.file) }))
+    earlier.base = undefined
+    return { ...archive, parts }
+  }
+
+  const whole = groups.some(({ isInBase }) => isInBase) ? `${partial}-whole` : partial
+  function* blocks(): Generator<Buffer> {
+    for (const group of groups) yield* read(group)
+  }
+  if (whole !== partial) await write(blocks(), whole, signal)
+  await rename(whole, file)
+  if (dir === '' || cache === undefined) return archive
+  let at = FRAME_START.length
+  for (const group of groups) {
+    Object.assign(group, { isInBase: true, at })
+    at += group.length
+  }
+  const next = new BaseArchive(file, blob, isLarge && sizeBytes <= MAX_BASE_BYTES ? cache.linkDir : undefined)
+  cache.put(dir, new EarlierArchive(groups, { digest, clean, base: next, patch: undefined }))
+  return archive
+}
+
+/** Undefined if too much has changed, or if the base cannot get another name. */
+async function asPatch(
+  partial: string,
+  groups: readonly PackedGroup[],
+  base: BaseArchive,
+  into: string
+): Promise<PackedArchive['parts']> {
+  const partialBytes = lengthOf(groups.filter(({ isInBase }) => !isInBase)) + FRAME_BYTES
+  const removedBytes = base.blob.sizeBytes - lengthOf(groups.filter(({ isInBase }) => isInBase))
+  if (base.link === undefined || partialBytes + removedBytes > base.blob.sizeBytes * MAX_PATCH_SHARE) return undefined
+  const [baseFile, file] = [join(into, `base-${randomUUID()}`), join(into, `patch-${randomUUID()}`)]
+  try {
+    await link(base.link, baseFile)
+  } catch {
+    return undefined
+  }
+  await appendRuns(partial, partialBytes, groups)
+  const blob = { sha256: await digestOfFile(partial), sizeBytes: (await stat(partial)).size }
+  await rename(partial, file)
+  return { base: { ...base.blob, file: baseFile }, patch: { ...blob, file } }
+}
+
+/** Writes groups as an archive. `check` gets the number of bytes so far. */
 async function write(
-  blocks: AsyncIterable<Buffer>,
+  blocks: AsyncIterable<Buffer> | Iterable<Buffer>,
   file: string,
   signal: AbortSignal | undefined,
-  check: (packedBytes: number) => void
-): Promise<{ sha256: string; sizeBytes: number }> {
+  check: (packedBytes: number) => void = () => {}
+): Promise<void> {
   await using target = await open(file, 'wx', 0o600)
-  const [hash, batch] = [createHash('sha256'), Buffer.allocUnsafe(WRITE_BYTES)]
-  let [sizeBytes, filled] = [0, 0]
+  const batch = Buffer.allocUnsafe(WRITE_BYTES)
+  let [sizeBytes, filled] = [0, FRAME_START.copy(batch)]
   const flush = async (): Promise<void> => {
     check(sizeBytes + filled)
-    const writing = writeAll(target, batch.subarray(0, filled), sizeBytes)
-    hash.update(batch.subarray(0, filled))
-    await writing
+    await writeAll(target, batch.subarray(0, filled), sizeBytes)
     sizeBytes += filled
     filled = 0
   }
@@ -146,7 +231,7 @@ async function write(
     }
   }
   await flush()
-  return { sha256: hash.digest('hex'), sizeBytes }
+  await writeAll(target, FRAME_END, sizeBytes)
 }
 
 function noRoom(into: string, cause: unknown): ArchiveError {

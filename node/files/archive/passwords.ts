@@ -1,5 +1,5 @@
 /** Finds passwords in URLs, and join tokens, in files that are uploaded all the same, because the job may need them. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
@@ -8,6 +8,7 @@ import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
 import { anyOf, LITERAL_LOGIN, NamedCredentials } from './credentials.ts'
 import { readPatterns } from './ignore-files.ts'
+import { settledAt, stampOf } from './pack-cache.ts'
 
 /** Files of package and build tools are read first, and also if they are long. */
 const OF_TOOL = anyOf(
@@ -31,18 +32,33 @@ const JOIN_TOKEN = /swarm-token-[A-Za-z0-9]{64}/
 const NO_PASSWORD =
   /["`{}<>]|'[,+]|^(?:\$\w+|\$+\(.*|%(?:\(\w+\))?s|%[a-z_]+%|[*x.]+|(?:your|my)?[-_]?(?:password|token|api[-_]?key))$/i
 
+export interface PasswordOptions {
+  /** How to take a file out of this kind of upload. */
+  keepHere?: (name: string) => string
+  /** The stamps, by path, of the files in which the last check found nothing. This check replaces them. */
+  clean?: Map<string, string> | undefined
+  nowAt?: number | undefined
+}
+
 /**
  * One sentence for each kind of secret, which names the files and nothing of their content.
  * @param files those of the upload. One that `.swarmignore` names with `!` is uploaded on purpose
- * @param keepHere how to take a file out of this kind of upload
  */
 export async function passwordWarnings(
   dir: string,
-  files: ReadonlyArray<{ path: string; sizeBytes: number }>,
-  keepHere = (name: string): string => `add ${name} to .swarmignore to keep the file here, or !${name}`
+  files: ReadonlyArray<{ path: string; sizeBytes: number; info?: Stats | undefined }>,
+  { keepHere = ignoreAdvice, clean, nowAt = 0 }: PasswordOptions = {}
 ): Promise<string[]> {
+  const [wasClean, isSettled] = [new Map(clean), settledAt(nowAt)]
+  clean?.clear()
   const candidates = files
-    .map(({ path, sizeBytes }) => ({ path, sizeBytes, isOfTool: OF_TOOL.test(path), depth: path.split('/').length }))
+    .map(({ path, sizeBytes, info }) => ({
+      path,
+      sizeBytes,
+      info,
+      isOfTool: OF_TOOL.test(path),
+      depth: path.split('/').length
+    }))
     .filter(
       ({ path, sizeBytes, isOfTool }) =>
         sizeBytes > 0 && sizeBytes <= (isOfTool ? MAX_TOOL_BYTES : MAX_OTHER_BYTES) && !IS_INSTALLED.test(path)
@@ -53,9 +69,18 @@ export async function passwordWarnings(
   const named = new NamedCredentials(pastedPatterns(await readPatterns(join(dir, '.swarmignore'))))
   const found: Array<{ path: string; secret: string }> = []
   const pause = pacer()
-  for (const { path, isOfTool } of candidates) {
+  for (const { path, info, isOfTool } of candidates) {
+    const stamp = info && stampOf(info)
+    if (stamp !== undefined && wasClean.get(path) === stamp) {
+      clean?.set(path, stamp)
+      continue
+    }
     await pause()
-    const secret = secretIn(textOf(pathIn(dir, path)), isOfTool || !HAS_EXAMPLES.test(path))
+    const file = pathIn(dir, path)
+    const text = textOf(file)
+    const secret = secretIn(text, isOfTool || !HAS_EXAMPLES.test(path))
+    if (text !== '' && secret === undefined && info !== undefined && isSettled(file, info))
+      clean?.set(path, stampOf(info))
     // A credential file is only here if the user has named it.
     if (secret !== undefined && !named.has(path) && !(await isCredentialFile(join(dir, path))))
       found.push({ path, secret })
@@ -68,6 +93,10 @@ export async function passwordWarnings(
     const [has, name] = group.length === 1 ? ['has', names] : ['have', 'NAME']
     return `${names} ${has} ${secret}, which providers can read; remove that secret, or ${keepHere(name)} to allow its upload`
   })
+}
+
+function ignoreAdvice(name: string): string {
+  return `add ${name} to .swarmignore to keep the file here, or !${name}`
 }
 
 function textOf(file: string | Buffer): string {

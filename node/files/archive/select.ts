@@ -1,5 +1,5 @@
 /** Selects what is packed of a folder, in an order that only depends on the names. */
-import { type Dirent, lstatSync } from 'node:fs'
+import { type Dirent, lstatSync, type Stats } from 'node:fs'
 import { readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
@@ -29,6 +29,8 @@ export interface SelectedEntry {
   path: string
   type: 'file' | 'folder' | 'link'
   sizeBytes: number
+  /** Of a file, as it was when it was selected. */
+  info?: Stats | undefined
 }
 
 export interface SelectOptions {
@@ -168,7 +170,8 @@ async function addEntry(
     const target = type === 'link' ? nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' })) : undefined
     const wrong = target === undefined ? undefined : targetProblem(path, target)
     if (wrong !== undefined) throw unsafe(path, wrong, await linkAdvice(dir, path))
-    entries.push({ path, type, sizeBytes: type === 'file' ? lstatSync(pathIn(dir, path)).size : 0 })
+    const info = type === 'file' ? lstatSync(pathIn(dir, path)) : undefined
+    entries.push({ path, type, sizeBytes: info?.size ?? 0, info })
     return true
   } catch (cause) {
     if (cause instanceof ArchiveError) throw cause

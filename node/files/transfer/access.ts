@@ -45,6 +45,7 @@ const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'ma
   saved: 'elsewhere',
   // `mayFetchWork` is checked with the archive's digest.
   upload: 'elsewhere',
+  patch: 'elsewhere',
   // The key of the invitation is checked.
   service: 'elsewhere',
   // What it brings is signed, and the answer says nothing of this node's own jobs.

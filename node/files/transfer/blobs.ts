@@ -25,6 +25,9 @@ export function attemptOwner(job: JobId, attempt: number): string {
   return `${job}/${attempt}`
 }
 
+/** Owner of the archive of a requester's job. */
+export const archiveOwner = (job: JobId): string => job
+
 /** Call `open` first. Owners are texts like `j-…/1`. */
 export class BlobStore {
   readonly dir: string

@@ -26,8 +26,8 @@ import { forgetIn, leaseIn, type Local } from './local.ts'
 import { askToKeep } from './kept-results.ts'
 import { askLock } from './lock.ts'
 import { checkPairs } from './pair-feed.ts'
-import { type KeepRequest, MAX_JSON_BYTES, type StepSpan, type TransferRequest } from './wire.ts'
-import { withChannel } from './upload/channel.ts'
+import { type KeepRequest, MAX_JSON_BYTES, type StepSpan, type TransferRequest, type UploadRequest } from './wire.ts'
+import { withChannel, withPipe } from './upload/channel.ts'
 import type { Channel } from './upload/difference.ts'
 import { findWheels } from './wheel-holders.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
@@ -78,10 +78,11 @@ export class TransferClient {
     signal: AbortSignal,
     onBytes?: (bytes: number) => void
   ): Promise<void> {
-    const { blob } = request
-    const own = holders.includes(this.#network.self) ? this.#local.blob(blob.sha256) : undefined
+    const { kind, job, attempt, blob } = request
+    const isHolder = holders.includes(this.#network.self)
+    if (isHolder && kind === 'work') await this.#local.uploader?.assemble(job, blob.sha256)
+    const own = isHolder ? this.#local.blob(blob.sha256) : undefined
     if (own !== undefined) return await copyLocal(own, blob, file)
-    const { kind, job, attempt } = request
     const sources = holders
       .filter((peer) => peer !== this.#network.self)
       .map((peer) => new StreamSource({ peer, isComplete: true, scope: { kind, job, attempt }, open: this.#open }))
@@ -102,10 +103,14 @@ export class TransferClient {
   /** Runs the provider's side of an incremental upload. Undefined if the requester does not want its archive kept here. */
   async upload<T>(
     requester: PeerId,
-    request: TransferRequest & { kind: 'upload' },
+    request: UploadRequest,
     signal: AbortSignal,
     receive: (channel: Channel) => Promise<T>
   ): Promise<T | undefined> {
+    if (requester === this.#network.self) {
+      const sender = await this.#local.uploader?.senderOf(request)
+      return sender && (await withPipe(sender.send, receive))
+    }
     const { reader, sizeBytes } = await ask(this.#network, requester, request, signal)
     return await withChannel(
       reader,

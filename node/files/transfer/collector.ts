@@ -36,9 +36,6 @@ const MAX_LOG_BYTES = 256 * 1024 * 1024
  */
 const FETCH_MS = 600_000
 const INCOMPLETE_LOG = '\n[swarm: the end of this log could not be downloaded]\n'
-/** Owner of the archive of a requester's job. */
-export const archiveOwner = (job: JobId): string => job
-
 export interface CollectorOptions extends OutputFetcherOptions {
   report: ReportTo
   /** Uploads a result to its bucket, if it has one. */

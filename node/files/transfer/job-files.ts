@@ -6,7 +6,7 @@ import type * as z from 'zod'
 import { existsSync } from 'node:fs'
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Blob, JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import type { Blob, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { DatasetUse, JobOrigin } from '../data/dataset-use.ts'
 import type { KeptResult } from '../data/kept-result.ts'
 import type { JobData } from '../data/own-sets.ts'
@@ -76,6 +76,8 @@ export interface JobRecord {
   output: string
   upload?: ResultUpload
   archive: Blob
+  /** The job owns these two blobs, and `archive` only once somebody has needed it whole. */
+  archiveParts?: { base: Digest; patch: Digest }
   files: number
   /**
    * Its data sets, which are read where they are.

@@ -9,11 +9,17 @@ import type { StoredVolume } from '../stored-volume.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import type { LiveLog } from './live-log.ts'
 import type { PairFeed } from './pair-feed.ts'
-import type { HubQuestion, KeepRequest } from './wire.ts'
+import type { Sender } from './upload/difference.ts'
+import type { HubQuestion, KeepRequest, UploadRequest } from './wire.ts'
 
 export interface Local {
   /** Path of a blob in this node's store. */
   blob(sha256: string): string | undefined
+  /** The archives of own jobs. Absent only in tests. */
+  uploader?: {
+    assemble: (job: JobId, sha256: Digest) => Promise<void>
+    senderOf: (request: UploadRequest) => Promise<Sender | undefined>
+  }
   /** The variables of an own job's program. */
   env(job: JobId, member: PeerId): Promise<Record<string, string>>
   /** The log of a program on this node, growing or complete. */

@@ -31,6 +31,8 @@ export interface NodeBlobsOptions {
   dataOf: (job: JobId, digest: Digest) => Promise<Holding | undefined>
   /** A wheel on this disk that a lease's environment needs. Undefined if there is none with this digest. */
   wheelOf?: (job: JobId, attempt: number, digest: Digest) => Promise<(Blob & { file: string }) | undefined>
+  /** Puts the archive of an own job into `blobs`, if that has only its parts. */
+  assemble?: (job: JobId, sha256: Digest) => Promise<void>
   /** The node's data folder. */
   dataDir: string
   blobCacheMib: number
@@ -127,8 +129,9 @@ export class NodeBlobs {
     const { access } = this.#options
     switch (kind) {
       case BlobKind.work:
-        if (access.mayFetchWork(from, job, attempt, address)) return this.#file(address, job)
-        break
+        if (!access.mayFetchWork(from, job, attempt, address)) break
+        await this.#options.assemble?.(job, address)
+        return this.#file(address, job)
       case BlobKind.blob:
         if (access.mayFetchBlob(from, job, attempt)) return this.#file(address, `${job}/${attempt}`)
         break

@@ -166,6 +166,7 @@ export class TransferServer {
       case 'saved':
         return await this.#options.saved.serve(stream, request, from, this.#stopping.signal)
       case 'upload':
+      case 'patch':
         return await this.#options.uploader.serve(reader, request, from, this.#stopping.signal)
       case 'bucket':
         return await this.#options.directUploads.serve(reader, request, from, this.#stopping.signal)

@@ -86,8 +86,11 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('bucket'), ...OF_JOB, sha256: DIGEST, origin: z.string(), totalBytes: COUNT }),
   /** Deletes all attempts of a job, see `deletion.ts`. Versions up to 0.3.0 do not know it. `attempt` is ignored. */
   z.object({ kind: z.literal('forget'), ...OF_JOB, digests: z.array(DIGEST) }),
-  /** A job's archive as a difference, see `upload/difference.ts`. Versions up to 0.3.0 do not know it. */
-  z.object({ kind: z.literal('upload'), ...OF_JOB, sha256: DIGEST }),
+  /**
+   * A job's archive as a difference or a patch, see `upload/`. Versions up to 0.3.0 do not know `upload`, and those up to
+   * 0.5.0 do not know `patch`.
+   */
+  z.object({ kind: z.enum(['upload', 'patch']), ...OF_JOB, sha256: DIGEST }),
   /** A member asks the requester about a model, see `job-hub/requester-hub.ts`. Versions up to 0.3.0 do not know it. */
   z.object({ kind: z.literal('hub'), ...OF_JOB, question: HUB_QUESTION }),
   /** Lists the asking peer's volumes, or removes one and lists that. Versions up to 0.3.0 do not know it. */
@@ -98,7 +101,7 @@ const REQUEST = z.discriminatedUnion('kind', [
 export type TransferRequest = z.infer<typeof REQUEST>
 export type StorageRequest = Extract<TransferRequest, { kind: 'storage' | 'saved' }>
 export type DoubleLeaseRequest = Extract<TransferRequest, { kind: 'promise' }>
-export type UploadRequest = Extract<TransferRequest, { kind: 'upload' }>
+export type UploadRequest = Extract<TransferRequest, { kind: 'upload' | 'patch' }>
 export type BucketRequest = Extract<TransferRequest, { kind: 'bucket' }>
 export type KeepRequest = Extract<TransferRequest, { kind: 'keep' }>
 

@@ -82,7 +82,7 @@ test('a machine that could offer nothing at the start is examined again when it 
 })
 
 const WITHOUT_RULES = {
-  uploader: { sketch: async () => undefined },
+  uploader: { sketch: async () => undefined, offerPatch: () => '' },
   library: { names: () => [], version: '' },
   lineage: { datasetsOf: async () => [], track: async () => {} },
   rulesOf: () => []

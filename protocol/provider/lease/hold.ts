@@ -198,7 +198,14 @@ function grantHold(
   const place = shared === undefined || slot === undefined ? { units } : { units: [shared], slot }
   const work = { lease, epoch, requester: from, ...place, archive, job, attempt, trace, egress: needs.egress }
   const python = needs.python === '' ? {} : { python: minorVersion(needs.python) }
-  turn.effects.push({ type: 'prepareWork', ...work, ...python, ...(needs.ray === NO_RAY ? { withoutRay: true } : {}) })
+  const patch = body.groupList === undefined ? {} : { groupList: body.groupList }
+  turn.effects.push({
+    type: 'prepareWork',
+    ...work,
+    ...python,
+    ...patch,
+    ...(needs.ray === NO_RAY ? { withoutRay: true } : {})
+  })
   turn.setTimer(timerKey('phase', lease), HOLD_TTL_MS)
   turn.emit('hold:granted', about, { peer: from, units: [...wanted], holdTtlMs: HOLD_TTL_MS })
   turn.emit('work:preparing', about, { units: [...wanted] })

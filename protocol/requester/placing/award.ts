@@ -213,7 +213,7 @@ export function grantFault(turn: Turn, job: Job, grant: LeaseGrant, from: PeerId
 }
 
 export function awardOf(turn: Turn, job: Job, row: PlanRow): Award {
-  const { name, archive } = job.spec
+  const { name, archive, groupList } = job.spec
   const needs = payingNeeds(turn, job)
   const { payment } = row
   const { wallet } = turn.state
@@ -234,6 +234,7 @@ export function awardOf(turn: Turn, job: Job, row: PlanRow): Award {
     ...(payment && { payment }),
     ...(payment?.chain !== undefined && wallet && { payer: wallet.address }),
     archive,
+    ...(groupList !== undefined && { groupList }),
     trace
   }
 }

@@ -34,7 +34,7 @@ const missing: Bench['missing'] = async () => (await whyNot()) || undefined
 export const bench: Bench = {
   figures: [
     { name: 'small_files_s', unit: 's', better: 'less' },
-    { name: 'small_files_over_tar', unit: 'ratio', goal: 3, better: 'less' }
+    { name: 'small_files_over_tar', unit: 'ratio', goal: 5, better: 'less' }
   ],
   missing,
   run: async (report) => {

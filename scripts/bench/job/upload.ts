@@ -2,7 +2,8 @@
  * A run after a one-line edit in 5,000 files of 80 MB, over an uplink of 20 Mbit/s. `edit_upload_kb` is all that leaves the
  * requester's network until the program's first line, with messages and packet headers. `edit_line_over_empty` divides the
  * time from the start of `swarm run` to that line by the same for an empty directory. `edit_exit_over_rsync` divides the
- * time to its exit by that of `rsync` and then `ssh` for the same edit and program.
+ * time to its exit by that of `rsync` and then `ssh` for the same edit and program. `edit_large_over_small` divides the
+ * time to the exit with ten times the bytes in as many files by that time.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,6 +22,7 @@ import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-te
 import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
 
 const FILES = 5000
+const LARGE_SCALE = 10
 const TURNS = 4
 const UPLINK = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
 
@@ -29,7 +31,8 @@ export const bench: Bench = {
     { name: 'edit_upload_kb', unit: 'kB', goal: 50, better: 'less' },
     { name: 'edit_line_s', unit: 's', better: 'less' },
     { name: 'edit_line_over_empty', unit: 'ratio', goal: 1.3, better: 'less' },
-    { name: 'edit_exit_over_rsync', unit: 'ratio', goal: 1.5, better: 'less' }
+    { name: 'edit_exit_over_rsync', unit: 'ratio', goal: 1.5, better: 'less' },
+    { name: 'edit_large_over_small', unit: 'ratio', goal: 1.3, better: 'less' }
   ],
   missing: async () =>
     (await whyNot()) || ([SSHD, '/usr/bin/rsync'].every(existsSync) ? undefined : 'openssh-server and rsync'),
@@ -38,35 +41,42 @@ export const bench: Bench = {
     const servers: ChildProcess[] = []
     try {
       const [project, empty] = [join(world.folder, 'project'), join(world.folder, 'empty')]
+      const large = join(world.folder, 'large')
       mkdirSync(empty)
       writeProject(project, FILES)
+      writeProject(large, FILES, 'large', LARGE_SCALE)
       // Most files of a real project are older than this.
       const settled = sleep(SETTLE_MS)
       await startSshServers(world, servers)
       await byHandMs(world, project)
-      execFileSync('tc', ['-n', world.requester.namespace, ...UPLINK.split(' ')])
       for (const node of world.providers)
         await swarm(world, ['own', 'add', (await world.testnet.status(node))?.peer ?? ''])
+      // Over the slow uplink, this would take minutes.
+      await run(world, large)
+      execFileSync('tc', ['-n', world.requester.namespace, ...UPLINK.split(' ')])
       const first = await run(world, project)
       report(`first upload: ${first.kb.toFixed(0)} kB, ${first.ms.toFixed(0)} ms`)
       await settled
-      await run(world, project)
+      for (const dir of [project, large]) await run(world, dir)
       const runs: Record<string, number[]> = {}
       const add = (name: string, value: number): number => (runs[name] ??= []).push(value)
       for (let turn = 1; turn <= TURNS; turn++) {
-        appendFileSync(projectFile(project, (turn * 1237) % FILES), 'one more line\n')
-        const [edited, plain] = [await run(world, project), await run(world, empty)]
+        // Spread evenly, since the time of an edit depends on its place in the archive.
+        const index = Math.floor(((turn - 0.5) * FILES) / TURNS)
+        for (const dir of [project, large]) appendFileSync(projectFile(dir, index), 'one more line\n')
+        const [edited, plain, larger] = [await run(world, project), await run(world, empty), await run(world, large)]
         const rsyncMs = await byHandMs(world, project)
-        const shown = [edited, plain].map(
+        const shown = [edited, plain, larger].map(
           ({ kb, ms, exitMs }) => `${kb.toFixed(0)} kB, ${ms.toFixed(0)} ms, exit ${exitMs.toFixed(0)} ms`
         )
         report(
-          `round ${turn} of ${TURNS}: edited ${shown[0]}; empty ${shown[1]}; rsync and ssh ${rsyncMs.toFixed(0)} ms`
+          `round ${turn} of ${TURNS}: edited ${shown[0]}; empty ${shown[1]}; large ${shown[2]}; rsync and ssh ${rsyncMs.toFixed(0)} ms`
         )
         add('edit_upload_kb', edited.kb)
         add('edit_line_s', edited.ms / 1000)
         add('edit_line_over_empty', edited.ms / plain.ms)
         add('edit_exit_over_rsync', edited.exitMs / rsyncMs)
+        add('edit_large_over_small', larger.exitMs / edited.exitMs)
       }
       return runs
     } finally {

@@ -42,7 +42,7 @@ export async function passwordsInMounts({ job }: Conversion): Promise<string[]> 
     const found = await passwordWarnings(
       resolve(dir),
       files.map(({ path, stamp }) => ({ path, sizeBytes: stamp.sizeBytes })),
-      (name) => `add !${name} to ${join(dir, '.swarmignore')}`
+      { keepHere: (name) => `add !${name} to ${join(dir, '.swarmignore')}` }
     )
     warnings.push(...found.map((warning) => `in the mount ${source}, ${warning}`))
   }

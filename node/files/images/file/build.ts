@@ -60,7 +60,7 @@ export async function imageWarnings(image: string): Promise<string[]> {
       files.push({ path, sizeBytes: (await stat(join(image, path)).catch(() => undefined))?.size ?? 0 })
   const keepHere = (name: string): string =>
     `add ${name} to .dockerignore to keep the file out of the image, or !${name} to .swarmignore`
-  const warnings = [...(await passwordWarnings(image, files, keepHere)), ...swarmignoreWarnings(image, context)]
+  const warnings = [...(await passwordWarnings(image, files, { keepHere })), ...swarmignoreWarnings(image, context)]
   return warnings.map((warning) => `in the image's build context, ${warning}`)
 }
 

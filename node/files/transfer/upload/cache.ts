@@ -15,7 +15,7 @@ import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import type { UploadRequest } from '../wire.ts'
 import { type Channel, type Received, receiveDifference } from './difference.ts'
 import { MAX_LISTING_BYTES } from './listing.ts'
-import { TreeCache, type Unpacking } from './trees.ts'
+import { type Filling, type Patching, type Tree, TreeCache, type Unpacking } from './trees.ts'
 
 const KEEP_MS = 7 * 86_400_000
 const MAX_PER_REQUESTER = 8
@@ -27,12 +27,12 @@ export interface UploadCacheOptions {
   trash: string
   maxBytes: number
   client: {
-    upload: (
+    upload: <T>(
       requester: PeerId,
       request: UploadRequest,
       signal: AbortSignal,
-      receive: (channel: Channel) => Promise<Received>
-    ) => Promise<Received | undefined>
+      receive: (channel: Channel) => Promise<T>
+    ) => Promise<T | undefined>
   }
   now: () => number
   onChange: (archives: HeldArchive[]) => void
@@ -101,8 +101,26 @@ export class UploadCache {
 
   /** Unpacks only what differs from an earlier job. Returns the function that caches the directory after the job. */
   async unpack(unpacking: Unpacking): Promise<() => Promise<void>> {
-    const tree = await this.#trees.unpack(unpacking)
-    return async () => await this.#change(async () => await this.#trees.giveBack(unpacking, tree, this.#options.now()))
+    return this.#giveBackOf(unpacking, await this.#trees.unpack(unpacking))
+  }
+
+  /** Like `unpack`, but fetches only the groups that a cached tree lacks. Undefined if the whole archive is needed. */
+  async patch(
+    asked: Omit<Patching, 'exchange'> & Pick<Upload, 'job' | 'attempt'>
+  ): Promise<(() => Promise<void>) | undefined> {
+    const { client, now } = this.#options
+    const { requester, job, attempt, archive, signal } = asked
+    const request = { kind: 'patch', job, attempt, sha256: archive.sha256 } as const
+    const patching: Patching = {
+      ...asked,
+      exchange: async (receive) => await client.upload(requester, request, signal, receive)
+    }
+    const tree = await this.#trees.patch(patching, now())
+    return tree && this.#giveBackOf(patching, tree)
+  }
+
+  #giveBackOf(job: Filling, tree: Tree): () => Promise<void> {
+    return async () => await this.#change(async () => await this.#trees.giveBack(job, tree, this.#options.now()))
   }
 
   /** Deletes all archives and trees of a requester: the files of one job are also in those of her later jobs. */

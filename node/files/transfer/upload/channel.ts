@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { PassThrough } from 'node:stream'
 import { guard } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'
 import type { Channel } from './difference.ts'
@@ -31,4 +33,38 @@ export async function withChannel<T>(
     stream.abort(error as Error)
     throw error
   }
+}
+
+/** Runs both sides of an exchange in this process. If one fails, the other ends too. */
+export async function withPipe<T>(
+  serve: (channel: Channel) => Promise<void>,
+  receive: (channel: Channel) => Promise<T>
+): Promise<T> {
+  const failed = new AbortController()
+  const run = async <R>(side: (channel: Channel) => Promise<R>, from: PassThrough, to: PassThrough): Promise<R> => {
+    try {
+      return await side({
+        send: async (bytes) => void to.write(bytes),
+        receive: async (length) => await readFrom(from, length, failed.signal)
+      })
+    } catch (error) {
+      failed.abort(error)
+      throw error
+    }
+  }
+  const [up, down] = [new PassThrough(), new PassThrough()]
+  const [received] = await Promise.allSettled([run(receive, up, down), run(serve, down, up)])
+  if (received.status === 'rejected') throw failed.signal.reason
+  return received.value
+}
+
+async function readFrom(stream: PassThrough, length: number, signal: AbortSignal): Promise<Buffer> {
+  const pieces: Buffer[] = []
+  for (let left = length; left > 0; ) {
+    if (stream.readableLength === 0) await once(stream, 'readable', { signal })
+    const piece = stream.read(Math.min(left, stream.readableLength)) as Buffer
+    pieces.push(piece)
+    left -= piece.length
+  }
+  return Buffer.concat(pieces)
 }

@@ -6,18 +6,27 @@ import { createHash } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import { writeAll } from '../../../core/disk/file-bytes.ts'
+import { piecesOf, type Range, readRange } from '../../../core/disk/ranges.ts'
+import { lengthOf } from '../../archive/patch/group-list.ts'
 import { Bitfield } from '../../blob/bitfield.ts'
-import { indexOf, MAX_LISTING_BYTES, partsOf, type Range, ROW_BYTES } from './listing.ts'
+import { indexOf, MAX_LISTING_BYTES, partsOf, ROW_BYTES } from './listing.ts'
 
 const PIECE_BYTES = 1 << 20
 /** Small enough to arrive on a slow link before the stream counts as stalled. */
-const SENT_PIECE_BYTES = 64 * 1024
+export const SENT_PIECE_BYTES: number = 64 * 1024
 /** Even unrelated archives share a few bytes. */
 const MIN_REUSED_SHARE = 0.05
 
 export interface Channel {
   send(bytes: Uint8Array): Promise<void>
   receive(length: number): Promise<Buffer>
+}
+
+/** The requester's side of an exchange. */
+export interface Sender {
+  /** Of the listing or group list. */
+  sizeBytes: number
+  send: (channel: Channel) => Promise<void>
 }
 
 export interface ListedArchive {
@@ -41,20 +50,24 @@ interface Run {
 }
 
 export async function sendDifference(channel: Channel, { handle, listing }: ListedArchive): Promise<void> {
+  await sendListing(channel, listing)
+  for (const range of await wantedOf(channel, listing))
+    for (const piece of piecesOf(range, SENT_PIECE_BYTES)) await channel.send(await readRange(handle, piece))
+}
+
+export async function sendListing(channel: Channel, listing: Buffer): Promise<void> {
   const index = indexOf(listing)
   const length = Buffer.alloc(4)
   length.writeUInt32BE(index.length)
   await channel.send(Buffer.concat([length, index]))
   for (const { at, length } of await wantedOf(channel, index)) await channel.send(listing.subarray(at, at + length))
-  for (const range of await wantedOf(channel, listing))
-    for (const piece of piecesOf(range, SENT_PIECE_BYTES)) await channel.send(await readRange(handle, piece))
 }
 
-async function wantedOf(channel: Channel, rows: Buffer): Promise<Range[]> {
-  const count = rows.length / ROW_BYTES
+export async function wantedOf(channel: Channel, rows: Buffer, rowBytes: number = ROW_BYTES): Promise<Range[]> {
+  const count = rows.length / rowBytes
   const wanted = new Bitfield(count, await channel.receive(Math.ceil(count / 8)))
   const ranges: Range[] = []
-  for (const { at, length } of [...partsOf(rows)].filter((_, row) => wanted.has(row))) {
+  for (const { at, length } of [...partsOf(rows, rowBytes)].filter((_, row) => wanted.has(row))) {
     const last = ranges.at(-1)
     if (last !== undefined && last.at + last.length === at) last.length += length
     else ranges.push({ at, length })
@@ -101,7 +114,7 @@ async function fillFrom(base: FileHandle, target: FileHandle, runs: readonly Run
   return hash.digest('hex')
 }
 
-async function receiveListing(channel: Channel, known: Buffer): Promise<Buffer> {
+export async function receiveListing(channel: Channel, known: Buffer): Promise<Buffer> {
   const indexBytes = (await channel.receive(4)).readUInt32BE()
   if (indexBytes > MAX_LISTING_BYTES) throw new Error('the index of the archive is too large')
   const { runs, wanted } = compare(await channel.receive(indexBytes), indexOf(known))
@@ -128,18 +141,4 @@ function compare(rows: Buffer, baseRows: Buffer): { runs: Run[]; wanted: Bitfiel
     row += 1
   }
   return { runs, wanted }
-}
-
-function lengthOf(runs: readonly Run[]): number {
-  return runs.reduce((sum, { length }) => sum + length, 0)
-}
-
-function* piecesOf({ at, length }: Range, pieceBytes: number): Generator<Range> {
-  for (let done = 0; done < length; done += pieceBytes)
-    yield { at: at + done, length: Math.min(pieceBytes, length - done) }
-}
-
-/** Zeros stand for what a damaged file lacks. The SHA-256 then shows it. */
-async function readRange(handle: FileHandle, { at, length }: Range): Promise<Buffer> {
-  return (await handle.read(Buffer.alloc(length), 0, length, at)).buffer
 }

@@ -6,6 +6,7 @@ import { createHmac } from 'node:crypto'
 import { open } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { SKETCH_SAMPLES, SAMPLE_DIGITS } from '../../../../protocol/messages/held-archives.ts'
+import type { Range } from '../../../core/disk/ranges.ts'
 import { blockBytes, FRAME_START, isSegmented, RESET } from '../../archive/segments.ts'
 
 export const ROW_BYTES = 12
@@ -18,11 +19,6 @@ const MAX_CHUNK_BYTES = 256 * 1024
 /** Holds an unfinished chunk and the longest block that a header can announce. */
 const BUFFER_BYTES = 3 << 20
 const RESET_END = RESET.subarray(RESET.length / 2)
-
-export interface Range {
-  at: number
-  length: number
-}
 
 /** Undefined if the archive was not packed in segments. */
 export async function listingOf(file: string): Promise<Buffer | undefined> {
@@ -71,10 +67,10 @@ function rowOf(bytes: Buffer): Buffer {
 }
 
 /** Where the parts that these rows name lie. Equal parts have the same key. */
-export function* partsOf(rows: Buffer): Generator<Range & { key: string }> {
-  for (let row = 0, at = 0; row + ROW_BYTES <= rows.length; row += ROW_BYTES) {
+export function* partsOf(rows: Buffer, rowBytes: number = ROW_BYTES): Generator<Range & { key: string }> {
+  for (let row = 0, at = 0; row + rowBytes <= rows.length; row += rowBytes) {
     const length = rows.readUInt32BE(row)
-    yield { key: rows.toString('latin1', row, row + ROW_BYTES), at, length }
+    yield { key: rows.toString('latin1', row, row + rowBytes), at, length }
     at += length
   }
 }

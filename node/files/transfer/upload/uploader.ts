@@ -1,24 +1,31 @@
 /** The requester's side of incremental uploads. */
-import { open } from 'node:fs/promises'
+import { hash } from 'node:crypto'
+import { open, rm } from 'node:fs/promises'
 import type { Sign } from '../../../../protocol/messages/envelope.ts'
-import type { Blob, Digest, PeerId } from '../../../../protocol/messages/messages.ts'
+import type { Blob, Digest, JobId, PeerId } from '../../../../protocol/messages/messages.ts'
+import { openRanges } from '../../../core/disk/ranges.ts'
 import type { Metrics } from '../../../core/events/metrics.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
 import { PackCache } from '../../archive/pack-cache.ts'
+import { assemble, openPatched, type PatchFiles } from '../../archive/patch/patch-file.ts'
 import type { Access } from '../access.ts'
-import type { BlobStore } from '../blobs.ts'
+import { archiveOwner, type BlobStore } from '../blobs.ts'
+import type { JobFiles } from '../job-files.ts'
 import { TransferError, TransferErrorCode } from '../errors.ts'
 import { sendLine, type StreamReader, type UploadRequest } from '../wire.ts'
 import { withChannel } from './channel.ts'
-import { sendDifference } from './difference.ts'
+import { type Channel, sendDifference, type Sender } from './difference.ts'
 import { listingOf, sketchOf } from './listing.ts'
+import { sendPatch } from './patch.ts'
 
 /** A smaller archive arrives sooner than the round trips for a difference take. */
 const MIN_BYTES = 32 * 1024
 const MAX_LISTINGS = 8
 
 export interface UploaderOptions {
-  blobs: Pick<BlobStore, 'path'>
+  blobs: Pick<BlobStore, 'dir' | 'path' | 'sizeOf' | 'obtain' | 'release'>
+  files: Pick<JobFiles, 'get'>
+  clock: { wallMs: () => number }
   access: Pick<Access, 'mayFetchWork'>
   /** Whether a provider may keep this node's code between jobs. */
   mayKeep: (provider: PeerId) => boolean
@@ -27,12 +34,40 @@ export interface UploaderOptions {
 }
 
 export class Uploader {
-  readonly packCache: PackCache = new PackCache()
+  readonly packCache: PackCache
   readonly #options: UploaderOptions
   readonly #listings = new RecentMap<Digest, Buffer>(MAX_LISTINGS)
+  /** Without its list, as after a restart, an archive is sent as a difference or whole. */
+  readonly #groupLists = new RecentMap<Digest, Buffer>(MAX_LISTINGS)
 
   constructor(options: UploaderOptions) {
     this.#options = options
+    this.packCache = new PackCache(Date.now, options.blobs.dir)
+  }
+
+  /** Lets providers ask for a patch of this archive. Returns the value of `Award.groupList`. */
+  offerPatch({ sha256 }: Blob, groupList: Buffer): Digest {
+    this.#groupLists.set(sha256, groupList)
+    return hash('sha256', groupList)
+  }
+
+  /** Puts the job's whole archive into the store, if only its base and patch are there. */
+  async assemble(job: JobId, sha256: Digest): Promise<void> {
+    const { blobs, files, clock } = this.#options
+    const [archive, parts] = [files.get(job)?.archive, this.#partsOf(job)]
+    if (archive?.sha256 !== sha256 || parts === undefined) return
+    await blobs.obtain(archive, archiveOwner(job), clock.wallMs(), async (file) => {
+      try {
+        await assemble(parts, archive, file)
+      } catch (error) {
+        // If the base is damaged, the next job must not use it.
+        this.packCache.stop()
+        await rm(file, { force: true })
+        throw error
+      }
+    })
+    // The job may have ended meanwhile.
+    if (this.#partsOf(job) === undefined) await blobs.release(sha256, archiveOwner(job))
   }
 
   /** The value of `Requirements.archiveSketch` for an archive in the store. */
@@ -43,19 +78,43 @@ export class Uploader {
   }
 
   async serve(reader: StreamReader, request: UploadRequest, from: PeerId, signal: AbortSignal): Promise<void> {
-    const { blobs, access, mayKeep, metrics } = this.#options
+    const { access, mayKeep, metrics } = this.#options
     const { job, attempt, sha256 } = request
     if (!access.mayFetchWork(from, job, attempt, sha256))
       throw new TransferError(TransferErrorCode.refused, `the archive of ${job}/${attempt} is not for this peer`)
-    const listing = mayKeep(from) ? await this.#listing(sha256) : undefined
-    await using handle = await open(blobs.path(sha256))
-    await sendLine(reader.stream, { ok: true, sizeBytes: listing?.length ?? 0 })
+    const sender = mayKeep(from) ? await this.senderOf(request) : undefined
+    await sendLine(reader.stream, { ok: true, sizeBytes: sender?.sizeBytes ?? 0 })
     await withChannel(
       reader,
       signal,
       (direction, bytes) => metrics.transferredBytes.inc({ kind: 'work', direction }, bytes),
-      async (channel) => listing && (await sendDifference(channel, { handle, listing }))
+      async (channel) => await sender?.send(channel)
     )
+  }
+
+  /** Undefined if the archive cannot be sent in this way. */
+  async senderOf({ kind, job, sha256 }: UploadRequest): Promise<Sender | undefined> {
+    if (kind === 'upload') await this.assemble(job, sha256)
+    const list = kind === 'upload' ? await this.#listing(sha256) : this.#groupLists.get(sha256)
+    if (list === undefined) return undefined
+    const [file, parts] = [this.#options.blobs.path(sha256), this.#partsOf(job)]
+    const asDifference = async (channel: Channel): Promise<void> => {
+      await using handle = await open(file)
+      await sendDifference(channel, { handle, listing: list })
+    }
+    const asPatch = async (channel: Channel): Promise<void> => {
+      await using archive = await (parts === undefined ? openRanges(file) : openPatched(parts))
+      await sendPatch(channel, list, archive)
+    }
+    return { sizeBytes: list.length, send: kind === 'upload' ? asDifference : asPatch }
+  }
+
+  /** Undefined if the job's archive was stored whole, or is deleted. */
+  #partsOf(job: JobId): PatchFiles | undefined {
+    const { blobs, files } = this.#options
+    const parts = files.get(job)?.archiveParts
+    if (parts === undefined || blobs.sizeOf(parts.patch, archiveOwner(job)) === undefined) return undefined
+    return { base: blobs.path(parts.base), patch: blobs.path(parts.patch) }
   }
 
   stop(): void {

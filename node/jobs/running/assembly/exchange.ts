@@ -59,8 +59,12 @@ export function openExchange(
     isTemporary: parts.projectKey !== undefined,
     ask: async (...args) => await client.volumes(...args)
   })
+  const access = createAccess(stateOf)
+  const mayKeep = (peer: string): boolean => relationOf(stateOf().requester.contacts, peer) !== 'stranger'
+  const uploader = stopOnClose(new Uploader({ ...parts, access, mayKeep }))
   const local: Local = {
     ...localParts(parts, stateOf, work),
+    uploader,
     env: async (job, member) => withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member)),
     async keep(request) {
       // Keeping the result would tie up the cluster's GPUs for days. The requester downloads it instead.
@@ -70,13 +74,13 @@ export function openExchange(
     },
     hub: new RequesterHub(parts)
   }
-  const access = createAccess(stateOf)
   /** Serves files to others in chunks, and caches datasets between jobs. */
   const bulk = stopOnClose(
     new NodeBlobs({
       ...{ self, network: p2p, access, blobs, emit, metrics },
       dataOf: async (job, digest) => (await ownSets.holding(job, digest)) ?? (await ownImages.holding(job, digest)),
       wheelOf: async (job, attempt, digest) => await work().lease(job, attempt)?.environment.wheel(digest),
+      assemble: async (job, sha256) => await uploader.assemble(job, sha256),
       dataDir: config.dataDir,
       blobCacheMib: config.blobCacheMib
     })
@@ -95,8 +99,6 @@ export function openExchange(
     }
   })
   const client = new TransferClient(p2p, local, metrics, emit)
-  const mayKeep = (peer: string): boolean => relationOf(stateOf().requester.contacts, peer) !== 'stranger'
-  const uploader = stopOnClose(new Uploader({ ...parts, access, mayKeep }))
   const uploadCache = new UploadCache({
     dir: join(config.dataDir, 'upload-cache'),
     trash: trashFolder(config.dataDir),

@@ -57,7 +57,7 @@ export class DatasetGuard implements DatasetRules {
       data: roots.map((root) => ({ root })),
       image: image === undefined ? undefined : { root: withoutDigest(image), name: image }
     }
-    const datasets = await lineage.datasetsOf(carried, archive)
+    const datasets = await lineage.datasetsOf(carried, async () => archive)
     const rules = rulesOf({ only, datasets, origin })
     if (datasets.length > 0) await lineage.trackImage(carried.image)
     const { contacts } = parts.people

@@ -127,6 +127,7 @@ async function packRequirements(
 export interface PackedParts {
   archive: Blob
   archiveSketch?: string | undefined
+  groupList?: string | undefined
   data: readonly JobData[]
   image: PinnedImage | undefined
   /** Debian packages that are added to the providers' systems. */

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
+import { unlessMissing } from '../../../core/disk/missing.ts'
 import { given } from '../../../core/given.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import type { DatasetUse, JobOrigin } from '../../../files/data/dataset-use.ts'
@@ -29,7 +30,9 @@ export interface Carried {
 
 /** Dataset names, each with a file or job that brings the dataset in, if that is not obvious. */
 type Found = Map<string, string | undefined>
-type LineageParts = Pick<NodeParts, 'library' | 'store' | 'files' | 'history' | 'blobs' | 'trail'>
+type LineageParts = Pick<NodeParts, 'library' | 'store' | 'files' | 'history' | 'blobs' | 'trail' | 'uploader'>
+/** The file of a packed working directory. It may have to be assembled, so it is asked for only if a dataset has a name. */
+type ArchiveFile = () => Promise<string | undefined>
 
 export class Lineage {
   readonly recognizer: Recognizer
@@ -43,7 +46,7 @@ export class Lineage {
   }
 
   /** The datasets with their current rules. @param archive the packed working directory */
-  async datasetsOf(carried: Carried, archive?: string): Promise<DatasetUse[]> {
+  async datasetsOf(carried: Carried, archive?: ArchiveFile): Promise<DatasetUse[]> {
     const found = await this.#find(carried, archive, new Set())
     const named = this.#parts.library.names()
     return [...found.keys()].toSorted().map((name) => {
@@ -94,13 +97,17 @@ export class Lineage {
     for (const path of paths) await this.#places.add(await realPathOf(path), { names, writer: job })
   }
 
-  async #find(carried: Carried, archive: string | undefined, seen: Set<JobId>): Promise<Found> {
+  async #find(carried: Carried, archive: ArchiveFile | undefined, seen: Set<JobId>): Promise<Found> {
     const { origin = {}, datasets = [], image } = carried
     const known: Found = new Map(datasets.map(({ name, via }) => [name, via]))
     const earlier = new Set(origin.jobs)
     if (this.#parts.library.names().length > 0) {
       const paths = await pathsOf(carried)
-      const { found, places } = await this.recognizer.recognize({ paths, archive, dirs: origin.dirs })
+      const { found, places } = await this.recognizer.recognize({
+        paths,
+        archive: await archive?.(),
+        dirs: origin.dirs
+      })
       if (image !== undefined) places.set(digestIn(image.name), image.root)
       for (const [place, { names = [], writer, jobs = [], namesOfJobs = [] }] of await this.#places.get([
         ...places.keys()
@@ -148,8 +155,12 @@ export class Lineage {
   }
 
   /** A job's own archive is deleted after its end. That of its workload stays. */
-  #archiveOf({ archive, origin }: JobRecord): string | undefined {
-    return [this.#parts.blobs.path(archive.sha256), origin?.archive ?? ''].find((file) => existsSync(file))
+  #archiveOf({ job, archive, origin }: JobRecord): ArchiveFile {
+    const { blobs, uploader } = this.#parts
+    return async () => {
+      await uploader.assemble(job, archive.sha256).catch(unlessMissing)
+      return [blobs.path(archive.sha256), origin?.archive ?? ''].find((file) => existsSync(file))
+    }
   }
 }
 

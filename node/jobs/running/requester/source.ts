@@ -6,9 +6,10 @@ import type { Config } from '../../../core/config/index.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { given } from '../../../core/given.ts'
-import type { PackOptions } from '../../../files/archive/pack.ts'
+import type { PackedArchive, PackOptions } from '../../../files/archive/pack.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { imageFiles } from '../../../files/images/own-images.ts'
+import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 import { withSentSources } from './sent-sources.ts'
@@ -19,7 +20,8 @@ export interface SourceOptions extends Pick<NodeParts, 'library' | 'uploader'> {
   config: Pick<Config, 'maxArchiveMib'>
 }
 
-export interface SourceArchive {
+export interface SourceArchive extends Pick<PackedArchive, 'parts' | 'groupList'> {
+  /** With `parts`, it is not written. */
   file: string
   blob: Blob
   count: number
@@ -29,19 +31,22 @@ export interface SourceArchive {
 
 /**
  * @param into the directory for the archive
+ * @param mayPatch whether the caller can use `parts` in place of `file`
  * @throws NodeError sourceMissing, ArchiveError, DataError, LayerError
  */
 export async function packSource(
   submission: JobSubmission,
   into: string,
   { library, uploader, config }: SourceOptions,
-  signal?: AbortSignal
+  { signal, mayPatch = false }: Pick<PackOptions, 'signal' | 'mayPatch'> = {}
 ): Promise<SourceArchive> {
   const maxBytes = config.maxArchiveMib * MIB
   const archive = await packFiles(submission, library, {
     into,
     maxBytes,
     cache: uploader.packCache,
+    // Fetched packages are added to the whole archive.
+    mayPatch: mayPatch && takeSendLines(submission.packages?.text).sent.length === 0,
     ...given({ signal })
   })
   return await withSentSources(archive, submission.packages?.text, maxBytes)

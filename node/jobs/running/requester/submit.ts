@@ -9,6 +9,7 @@ import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-sp
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { given } from '../../../core/given.ts'
+import { assemble } from '../../../files/archive/patch/patch-file.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import {
   fullName,
@@ -30,7 +31,7 @@ import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/
 import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { decodeFields, encodeFields } from '../../../lease/work/private-fields.ts'
-import { archiveOwner } from '../../../files/transfer/collector.ts'
+import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { inputsOf } from './job-inputs.ts'
 import { type Lineage, originOf } from './lineage.ts'
@@ -100,7 +101,8 @@ async function packAndKeep(
   const into = await mkdtemp(join(blobs.dir, '.packing-'))
   // Packed at once: hashing a dataset or building an image can take minutes, in which the user goes on editing.
   const abandoned = new AbortController()
-  const packing = packSource(asked, into, options, abandoned.signal)
+  const isCached = asked.needs.forget !== true
+  const packing = packSource(asked, into, options, { signal: abandoned.signal, mayPatch: isCached })
   const isPackingOver = Promise.allSettled([packing])
   try {
     const image = asked.image === undefined ? undefined : await ownImages.resolve(asked.image, signal)
@@ -108,11 +110,14 @@ async function packAndKeep(
     const packages = asked.apt === undefined ? undefined : await ownImages.resolvePackages(asked.apt, signal)
     const submission = image === undefined ? asked : { ...asked, command: commandIn(image, asked.command) }
     const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
-    const { file, blob, count, ...notes } = await packing
+    const { file, blob, count, parts, groupList: list, ...notes } = await packing
     const system = systemOf(image, packages)
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
     const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
-    const found = await lineage.datasetsOf({ origin, data, image: system, datasets: submission.datasets }, file)
+    const found = await lineage.datasetsOf({ origin, data, image: system, datasets: submission.datasets }, async () => {
+      if (parts !== undefined) await assemble({ base: parts.base.file, patch: parts.patch.file }, blob, file)
+      return file
+    })
     const datasets = found.length === 0 ? undefined : found
     const only = rulesOf({ only: submission.only, datasets, origin })
     const volumes = jobVolumes({ ...submission, datasets }, data)
@@ -121,8 +126,11 @@ async function packAndKeep(
       into,
       secret
     )
-    await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
-    const archiveSketch = submission.needs.forget === true ? undefined : await uploader.sketch(blob)
+    for (const each of parts === undefined ? [{ ...blob, file }] : [parts.base, parts.patch])
+      await blobs.adopt(each.file, each, archiveOwner(job), clock.wallMs())
+    // An archive differs little from its base, which is also what providers have cached.
+    const archiveSketch = isCached ? await uploader.sketch(parts?.base ?? blob) : undefined
+    const groupList = list && uploader.offerPatch(blob, list)
     // Two candidate environments can share their packages.
     const packed = new Set(candidates.flatMap((candidate) => candidate.packed ?? []))
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
@@ -140,6 +148,7 @@ async function packAndKeep(
       job,
       output,
       archive: blob,
+      ...(parts && { archiveParts: { base: parts.base.sha256, patch: parts.patch.sha256 } }),
       files: count,
       data,
       origin,
@@ -159,7 +168,7 @@ async function packAndKeep(
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: restricted(
         {
-          ...specOf(submission, { archive: blob, archiveSketch, data, image, packages, candidates }, self),
+          ...specOf(submission, { archive: blob, archiveSketch, groupList, data, image, packages, candidates }, self),
           ...volumes
         },
         only
@@ -244,7 +253,7 @@ export function newJob(self: PeerId): Pick<PackedJob, 'job' | 'trace'> {
 }
 
 function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): JobSpec {
-  const { archive, data, image, packages } = packed
+  const { archive, groupList, data, image, packages } = packed
   const { name, command, waitMs, dryRun, confirm, times = {}, maxRestarts, replaceSlow, prefer, doneBy } = submission
   const { split, earlierStages, trustsMembers } = submission
   const needs = { ...submission.needs, isolation: isolationOf(submission) }
@@ -261,7 +270,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     outlastsSilence: outlastsSilence(submission),
     prices: submission.prices ?? [],
     hasCeiling: submission.prices !== undefined && hasCeiling(submission),
-    ...given({ split, earlierStages, trustsMembers }),
+    ...given({ split, earlierStages, trustsMembers, groupList }),
     ...given({ maxCostMicro: submission.maxCostMicro, isRetried: submission.origin?.isRetried }),
     ...given({ image: system && asDataset(system), prefer, doneBy, maxRestarts, replaceSlow: replaceSlow || undefined })
   }

@@ -71,6 +71,7 @@ export class LeaseFiles {
   async fetchWork(signal: AbortSignal): Promise<number | undefined> {
     const { folder, effect, client, clock, self } = this.#options
     const { requester, job, attempt, archive: blob } = effect
+    if (await this.#patchCachedTree(signal)) return undefined
     const file = join(folder, 'archive')
     const upload = await this.#receiveChanges(file, signal)
     const startMono = clock.monoMs()
@@ -87,10 +88,29 @@ export class LeaseFiles {
     return requester === self || blob.sizeBytes < MIN_MEASURED_BYTES ? undefined : (blob.sizeBytes * 1000) / ms
   }
 
-  async #unpack(file: string, mayCache: boolean, signal: AbortSignal): Promise<void> {
-    const { folder: scratch, effect, uploadCache, privileged } = this.#options
+  /** False if the whole archive is needed. */
+  async #patchCachedTree(signal: AbortSignal): Promise<boolean> {
+    const { folder: scratch, effect } = this.#options
+    const { requester, job, attempt, archive, groupList } = effect
+    if (groupList === undefined || this.#sketch === undefined) return false
+    const places = { workDir: this.workDir, scratch }
+    const award = { requester, job, attempt, archive, groupList }
+    this.#cacheWorkDir = await this.#treeCache?.patch({ ...award, ...places, signal, onMiss: this.#onCacheError })
+    signal.throwIfAborted()
+    return this.#cacheWorkDir !== undefined
+  }
+
+  /** Undefined if the unpacked directory cannot be cached. */
+  get #treeCache(): UploadCache | undefined {
+    const { effect, uploadCache, privileged } = this.#options
     // Without mounts, the sandbox makes hard links to the files, which count as changes.
-    if (mayCache && uploadCache?.hasRoomFor(effect.archive) && has(privileged, 'mounts')) {
+    return uploadCache?.hasRoomFor(effect.archive) && has(privileged, 'mounts') ? uploadCache : undefined
+  }
+
+  async #unpack(file: string, mayCache: boolean, signal: AbortSignal): Promise<void> {
+    const { folder: scratch, effect } = this.#options
+    const uploadCache = this.#treeCache
+    if (mayCache && uploadCache !== undefined) {
       const places = { file, workDir: this.workDir, scratch }
       const { requester } = effect
       this.#cacheWorkDir = await uploadCache.unpack({ ...places, requester, signal, onMiss: this.#onCacheError })

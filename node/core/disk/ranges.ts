@@ -1,0 +1,29 @@
+/** Reads parts of files. */
+import { type FileHandle, open } from 'node:fs/promises'
+
+export interface Range {
+  at: number
+  length: number
+}
+
+export interface RangeReader extends AsyncDisposable {
+  read: (range: Range) => Promise<Buffer>
+}
+
+export function* piecesOf({ at, length }: Range, pieceBytes: number): Generator<Range> {
+  for (let done = 0; done < length; done += pieceBytes)
+    yield { at: at + done, length: Math.min(pieceBytes, length - done) }
+}
+
+/** Zeros stand for what a damaged file lacks, so the caller has to verify a digest. */
+export async function readRange(handle: FileHandle, { at, length }: Range): Promise<Buffer> {
+  return (await handle.read(Buffer.alloc(length), 0, length, at)).buffer
+}
+
+export async function openRanges(file: string): Promise<RangeReader> {
+  const handle = await open(file)
+  return {
+    read: async (range) => await readRange(handle, range),
+    [Symbol.asyncDispose]: async () => await handle.close()
+  }
+}

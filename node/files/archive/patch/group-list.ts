@@ -1,0 +1,31 @@
+/**
+ * The group list of an archive has a row for each group: its length in 4 bytes, and its SHA-256. So the SHA-256 of the list
+ * identifies the archive too, and can be verified without reading the groups that were verified before.
+ */
+export const GROUP_ROW_BYTES = 36
+
+export interface ListedGroup {
+  /** SHA-256, in base64. */
+  digest: string
+  length: number
+}
+
+export function groupListOf(groups: readonly ListedGroup[]): Buffer {
+  const list = Buffer.alloc(groups.length * GROUP_ROW_BYTES)
+  for (const [row, { digest, length }] of groups.entries()) {
+    const digestAt = list.writeUInt32BE(length, row * GROUP_ROW_BYTES)
+    list.write(digest, digestAt, 'base64')
+  }
+  return list
+}
+
+export function groupsIn(list: Buffer): ListedGroup[] {
+  return Array.from({ length: Math.floor(list.length / GROUP_ROW_BYTES) }, (_, row) => {
+    const at = row * GROUP_ROW_BYTES
+    return { length: list.readUInt32BE(at), digest: list.toString('base64', at + 4, at + GROUP_ROW_BYTES) }
+  })
+}
+
+export function lengthOf(parts: ReadonlyArray<{ length: number }>): number {
+  return parts.reduce((sum, { length }) => sum + length, 0)
+}

@@ -1,0 +1,82 @@
+/**
+ * Stores an archive as a patch on an earlier one, its base. A patch has the groups that the base lacks, then the runs that
+ * make up the archive as JSON, then the length of that JSON in 4 bytes.
+ */
+import { createHash } from 'node:crypto'
+import { appendFile, open, writeFile } from 'node:fs/promises'
+import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { piecesOf, type Range, type RangeReader, readRange } from '../../../core/disk/ranges.ts'
+import { ArchiveError, ArchiveErrorCode } from '../errors.ts'
+import { FRAME_END, FRAME_START } from '../segments.ts'
+
+const PIECE_BYTES = 1 << 20
+const LENGTH_BYTES = 4
+
+/** Consecutive bytes of the base or of the patch. */
+export interface Run extends Range {
+  isInBase: boolean
+}
+
+export interface PatchFiles {
+  base: string
+  patch: string
+}
+
+/** Turns an archive of the new groups into a patch. @param groups all groups of the patched archive, in its order */
+export async function appendRuns(file: string, fileBytes: number, groups: readonly Run[]): Promise<void> {
+  const runs: Run[] = [{ isInBase: false, at: 0, length: FRAME_START.length }]
+  const end = { isInBase: false, at: fileBytes - FRAME_END.length, length: FRAME_END.length }
+  for (const { isInBase, at, length } of [...groups, end]) {
+    const last = runs.at(-1) as Run
+    if (last.isInBase === isInBase && last.at + last.length === at) last.length += length
+    else runs.push({ isInBase, at, length })
+  }
+  const [text, length] = [Buffer.from(JSON.stringify(runs)), Buffer.alloc(LENGTH_BYTES)]
+  length.writeUInt32BE(text.length)
+  await appendFile(file, Buffer.concat([text, length]))
+}
+
+/** Reads the archive without writing it. */
+export async function openPatched(files: PatchFiles): Promise<RangeReader> {
+  await using opened = new AsyncDisposableStack()
+  const base = opened.use(await open(files.base))
+  const patch = opened.use(await open(files.patch))
+  const end = (await patch.stat()).size - LENGTH_BYTES
+  const textBytes = (await readRange(patch, { at: end, length: LENGTH_BYTES })).readUInt32BE()
+  if (textBytes > end) throw damagedError()
+  const runs = JSON.parse(String(await readRange(patch, { at: end - textBytes, length: textBytes }))) as Run[]
+  const handles = opened.move()
+  return {
+    async read(wanted) {
+      const pieces: Buffer[] = []
+      let start = 0
+      for (const { isInBase, at, length } of runs) {
+        const [from, to] = [Math.max(start, wanted.at), Math.min(start + length, wanted.at + wanted.length)]
+        if (from < to)
+          pieces.push(await readRange(isInBase ? base : patch, { at: at + from - start, length: to - from }))
+        start += length
+      }
+      return pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces)
+    },
+    [Symbol.asyncDispose]: async () => await handles.disposeAsync()
+  }
+}
+
+/** Writes the whole archive. @throws ArchiveError damaged */
+export async function assemble(files: PatchFiles, { sha256, sizeBytes }: Blob, file: string): Promise<void> {
+  await using archive = await openPatched(files)
+  const hash = createHash('sha256')
+  async function* pieces(): AsyncGenerator<Buffer> {
+    for (const range of piecesOf({ at: 0, length: sizeBytes }, PIECE_BYTES)) {
+      const piece = await archive.read(range)
+      hash.update(piece)
+      yield piece
+    }
+  }
+  await writeFile(file, pieces(), { mode: 0o600 })
+  if (hash.digest('hex') !== sha256) throw damagedError()
+}
+
+export function damagedError(): ArchiveError {
+  return new ArchiveError(ArchiveErrorCode.damaged, 'the stored working directory is damaged; submit the job again')
+}

@@ -1,0 +1,50 @@
+/**
+ * Transfers the groups that a provider's unpacked tree lacks (protocol/README.md, "Incremental uploads"). The requester
+ * sends the group list like a listing. The provider answers with the groups that it wants.
+ */
+import { hash } from 'node:crypto'
+import { appendFile } from 'node:fs/promises'
+import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
+import { piecesOf, type RangeReader } from '../../../core/disk/ranges.ts'
+import { GROUP_ROW_BYTES, groupsIn, lengthOf, type ListedGroup } from '../../archive/patch/group-list.ts'
+import { FRAME_END, FRAME_START } from '../../archive/segments.ts'
+import { Bitfield } from '../../blob/bitfield.ts'
+import { type Channel, receiveListing, SENT_PIECE_BYTES, sendListing, wantedOf } from './difference.ts'
+
+export async function sendPatch(channel: Channel, list: Buffer, archive: RangeReader): Promise<void> {
+  await sendListing(channel, list)
+  for (const { at, length } of await wantedOf(channel, list, GROUP_ROW_BYTES))
+    for (const piece of piecesOf({ at: FRAME_START.length + at, length }, SENT_PIECE_BYTES))
+      await channel.send(await archive.read(piece))
+}
+
+/**
+ * @param signed what the requester's Award says
+ * @param known group lists whose pages need not be sent
+ */
+export async function receiveGroupList(
+  channel: Channel,
+  signed: { archive: Blob; groupList: Digest },
+  known: readonly Buffer[]
+): Promise<ListedGroup[]> {
+  const list = await receiveListing(channel, Buffer.concat(known))
+  const groups = groupsIn(list)
+  const sizeBytes = FRAME_START.length + lengthOf(groups) + FRAME_END.length
+  if (hash('sha256', list) !== signed.groupList || sizeBytes !== signed.archive.sizeBytes)
+    throw new Error('the group list is not that of the award')
+  return groups
+}
+
+/** Appends the wanted groups to a file. Whoever reads them verifies their digests. */
+export async function receiveGroups(
+  channel: Channel,
+  groups: readonly ListedGroup[],
+  isWanted: (group: ListedGroup) => boolean,
+  file: string
+): Promise<void> {
+  const wanted = new Bitfield(groups.length)
+  for (const [row, group] of groups.entries()) if (isWanted(group)) wanted.set(row)
+  await channel.send(wanted.bytes)
+  for (const { length } of piecesOf({ at: 0, length: lengthOf(groups.filter(isWanted)) }, SENT_PIECE_BYTES))
+    await appendFile(file, await channel.receive(length), { mode: 0o600 })
+}
