@@ -956,6 +956,9 @@ export namespace swarm {
         /** Requirements limitUnit. */
         limitUnit?: (string|null);
 
+        /** Requirements rayOnDemand. */
+        rayOnDemand?: (boolean|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -1089,6 +1092,9 @@ export namespace swarm {
 
             /** Requirements limitUnit */
             limitUnit?: (string|null);
+
+            /** Requirements rayOnDemand */
+            rayOnDemand?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

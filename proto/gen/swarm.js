@@ -1565,6 +1565,7 @@ Requirements.prototype.isolation = null;
 Requirements.prototype.archiveSketch = null;
 Requirements.prototype.pays = null;
 Requirements.prototype.limitUnit = null;
+Requirements.prototype.rayOnDemand = null;
 
 let $oneOfFields;
 
@@ -1619,6 +1620,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_limitUnit", {
 get: $util.oneOfGetter($oneOfFields = ["limitUnit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_rayOnDemand", {
+get: $util.oneOfGetter($oneOfFields = ["rayOnDemand"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1683,6 +1690,8 @@ for (let i = 0; i < message.features.length; ++i)
 writer.uint32(202).string(message.features[i]);
 if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 writer.uint32(208).bool(message.packed);
+if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDemand"))
+writer.uint32(216).bool(message.rayOnDemand);
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 writer.uint32(482).string(message.sync);
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
@@ -1990,6 +1999,13 @@ message.limitUnit = reader.stringVerify();
 message._limitUnit = "limitUnit";
 continue;
 }
+case 27: {
+if (wireType !== 0)
+break;
+message.rayOnDemand = reader.bool();
+message._rayOnDemand = "rayOnDemand";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2154,6 +2170,8 @@ object.features[j] = message.features[j];
 }
 if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 object.packed = message.packed;
+if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDemand"))
+object.rayOnDemand = message.rayOnDemand;
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 object.sync = message.sync;
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))

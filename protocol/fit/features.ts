@@ -11,6 +11,8 @@ export const Feature = {
   packing: 'packing',
   paidGrace: 'paid-grace',
   pixi: 'pixi',
+  /** No job needs it. Ray starts on demand only if all members list it. */
+  rayOnDemand: 'ray-on-demand',
   setup: 'setup',
   slurm: 'slurm',
   slurmSignal: 'slurm-signal',

@@ -37,6 +37,7 @@ function fullNeeds(needs: Requirements): Requirements {
     isolation: 'full',
     archiveSketch: 'YXJjaGl2ZQ',
     packageSketch: 'cGFja2FnZXM',
+    rayOnDemand: true,
     pays: payment,
     limitUnit: 'USD'
   }

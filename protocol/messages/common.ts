@@ -153,6 +153,8 @@ export interface Requirements {
   hub?: boolean
   /** Providers have to delete all of the job afterwards. */
   forget?: boolean
+  /** Nothing suggests that the job uses Ray, so providers may start it on demand. Older ones start it at once. */
+  rayOnDemand?: boolean
   /** `any`, `full`, or guarantees with commas, see `protocol/fit/isolation.ts`. Absent from older requesters. */
   isolation?: string | undefined
   /** The job may share a CPU unit with others. Providers that ignore this give it the whole unit. */

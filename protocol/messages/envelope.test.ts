@@ -69,6 +69,7 @@ const LATER_FIELDS: string[] = [
   'unattended',
   'asksPrice',
   'isInquiry',
+  'rayOnDemand',
   'price'
 ]
 const LATER_TYPES: MessageType[] = []

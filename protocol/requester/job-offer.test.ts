@@ -27,9 +27,16 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
   const image = { list: text(64), sizeBytes: 1e10, diskBytes: 1e10, host: text(40), arch: 'arm64', libc: '2.36' }
   const largest = (...without: Feature[]): Partial<Requirements> => {
     // No job requires these features: providers only advertise them.
-    const absent: Feature[] = [...without, Feature.paidGrace, Feature.advance, Feature.packing, Feature.streams]
+    const absent: Feature[] = [
+      ...without,
+      Feature.paidGrace,
+      Feature.advance,
+      Feature.packing,
+      Feature.streams,
+      Feature.rayOnDemand
+    ]
     const features = Object.values(Feature).filter((feature) => !absent.includes(feature))
-    return { image, features, egress: 'internet', dataBytes: 1e12 }
+    return { image, features, rayOnDemand: true, egress: 'internet', dataBytes: 1e12 }
   }
   // Only jobs for one provider are split, and those need neither sync nor MPI.
   for (const more of [{}, largest(Feature.split), largest(Feature.sync, Feature.mpi)])

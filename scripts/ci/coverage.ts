@@ -22,7 +22,7 @@ const ENGINES = [
 const GUARANTEES = 'testnet/guarantees'
 const REFUSALS = 'testnet/guarantees/refusals.system.test.ts'
 const SILENCE = 'testnet/guarantees/silence.system.test.ts'
-const RAY = local('job', 'ray-libraries', 'ray-versions', 'launchers', 'world')
+const RAY = local('job', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'launchers', 'world')
 
 /** From a directory or file to the tests, or directories of tests, that cover it besides those inside it. */
 export const COVERAGE: Readonly<Record<string, string[]>> = {

@@ -16,6 +16,9 @@ print('released', flush=True)
 sys.exit(int(os.environ.get('CODE', '0')))
 `
 
+/** The same in a job whose Ray starts at once. */
+export const WAITING_BESIDE_RAY = `# This mentions ray.${WAITING}`
+
 /** Writes a file, prints two lines and exits with $CODE at once. */
 export const FAILING = `
 import os, sys

@@ -10,7 +10,7 @@ import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { type ProcessId, isAlive, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { answer } from '../../node/app/http/client.ts'
 import type { EndCause } from '../../protocol/messages/messages.ts'
-import { WAITING } from './_programs.ts'
+import { WAITING, WAITING_BESIDE_RAY } from './_programs.ts'
 import { waitForExit, processesOf, signalProgram } from './_processes.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
@@ -161,7 +161,7 @@ const KINDS: Array<{
 for (const { kind, of, cause, exitCode } of KINDS) {
   it(`${NEEDS} ${kind} is killed: ${cause}, and nothing is left`, async (t) => {
     const { requester } = stage
-    const job = await stage.submit(requester, WAITING, { ray: true })
+    const job = await stage.submit(requester, WAITING_BESIDE_RAY, { ray: true })
     const { lead, program } = await stage.waitForProgram(requester, job)
     // The program starts while Ray still does.
     await stage.event(lead, (event) => event.job === job && event['step'] === 'ray', 'Ray is up')

@@ -11,6 +11,7 @@ import { createIdentity } from '../../node/network/p2p/identity.ts'
 import { forwardPort } from './_forward.ts'
 import { sentBytes } from './_sent-bytes.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
+import { TASKS_ON_ALL_NODES } from './_unguessable.ts'
 import { makeIndex } from './_wheels.ts'
 import type { NodePlan } from './plan.ts'
 import { missingCommits as missing, type Release, unpackRelease } from './_releases.ts'
@@ -211,6 +212,13 @@ const jobMapAndPipeline: Check = async (t, { stage, from, to }) => {
   t.regex(readFileSync(join(dir, 'swarm-results', 'steps', 'read', 'log.txt'), 'utf8'), /from the first step/)
 }
 
+/** The release cannot start Ray on demand, so both members start it before the program. */
+const unexpectedRay: Check = async (t, { stage, from }) => {
+  const job = await stage.swarm(from, ...stage.program(TASKS_ON_ALL_NODES, ['--nodes', '2'], { ray: true }))
+  t.is(job.code, 0, job.stderr)
+  t.regex(job.stdout, /started before: True\n.*nodes: 2$/ms)
+}
+
 /** A provider of the release has no check, so it reports its own changes, and takes no strict job. */
 const packageDifferences: Check = async (t, { stage, from, to }) => {
   const dir = stage.folder('import tiny_dep')
@@ -314,6 +322,10 @@ it(`${TITLE} nodes of 0.5.0 run jobs, maps and pipelines with new ones, and pay 
   const anvil = await startAnvil()
   t.teardown(anvil.close)
   await bothWays(t, '0.5.0', [jobMapAndPipeline], [paidByStatement], [paidByChannel(anvil)])
+})
+
+it(`${TITLE} a job that uses Ray unexpectedly runs on 0.5.0 and a new node together, whoever asks`, async (t) => {
+  await bothWays(t, '0.5.0', [unexpectedRay])
 })
 
 it(`${TITLE} differences from a project are reported between 0.5.0 and new nodes, whoever asks`, async (t) => {

@@ -7,7 +7,7 @@ import test from 'ava'
 import { probeTcp, listeningPorts } from '../../node/machine/privileged/_lab.ts'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { isAlive, identify } from '../../node/machine/privileged/host/process-table.ts'
-import { FAILING, CONNECTING, WAITING } from './_programs.ts'
+import { FAILING, CONNECTING, WAITING, WAITING_BESIDE_RAY } from './_programs.ts'
 import { programOf, waitForExit, signalProgram } from './_processes.ts'
 import { type CommandResult, Running, withTimeout } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
@@ -191,7 +191,10 @@ it(`${NEEDS} two jobs on one provider cannot reach each other or the host, and t
   const { requester } = stage
   const needs = { gpus: A100, acceptClaimed: true }
   // Ray opens the ports that are probed.
-  const first = await stage.waitForProgram(requester, await stage.submit(requester, WAITING, { needs, ray: true }))
+  const first = await stage.waitForProgram(
+    requester,
+    await stage.submit(requester, WAITING_BESIDE_RAY, { needs, ray: true })
+  )
   const inside = `/proc/${first.program.pid}/ns/net`
   const ports = await listeningPorts(inside)
   const addresses = [...(await runIn(inside, ['ip', '-o', 'addr'])).matchAll(/inet6? ((?:100|fd)[0-9a-f.:]+)/g)].map(

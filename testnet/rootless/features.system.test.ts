@@ -8,6 +8,7 @@ import { clientPath } from '../../node/python/_client-path.ts'
 import { makeChannel, pythonPackages } from '../local/_conda.ts'
 import { WEIGHTS } from '../local/_hub-models.ts'
 import { Running } from '../local/_running.ts'
+import { TASKS_ON_ALL_NODES } from '../local/_unguessable.ts'
 import { makeIndex, writeSource } from '../local/_wheels.ts'
 import { NEEDS, test } from './_test.ts'
 import { output, run } from './command.ts'
@@ -287,6 +288,17 @@ for (const hasConda of [false, true])
     },
     [...PROVIDERS, 'box,lab', 'full,lab']
   )
+
+feature(
+  'Ray on demand',
+  { 'main.py': TASKS_ON_ALL_NODES },
+  async (t, { only, job }) => {
+    const nodes = only.split(',').length
+    const said = await job('--nodes', String(nodes), '--memory', '2GB', '--', 'python', 'main.py')
+    t.regex(said, new RegExp(`started before: False\n.*nodes: ${nodes}$`, 'ms'))
+  },
+  ['lab', 'box,lab', 'full,lab']
+)
 
 feature(
   'a checkpoint moves with its job',

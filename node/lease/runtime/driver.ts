@@ -49,6 +49,8 @@ export interface DriverOptions {
   image?: ImageSettings
   /** Makes `ray.init` and Ray's own commands wait until Ray is up. Default false. */
   waitsForRay?: boolean
+  /** Makes them start Ray first. Default false. */
+  demandsRay?: boolean
   /** Set if the job has no cluster. `ray.init` then starts one, as it does on any machine. Default false. */
   withoutCluster?: boolean
 }
@@ -157,6 +159,7 @@ export function driverSpec(
       ...(hasCluster ? IMPATIENCE : {}),
       ...base,
       ...(options.waitsForRay === true ? { SWARM_WAITS_FOR_RAY: '1' } : {}),
+      ...(options.demandsRay === true ? { SWARM_WAITS_FOR_RAY: 'on-demand' } : {}),
       ...options.own,
       ...own,
       ...(hasCluster ? cluster : {}),

@@ -42,6 +42,7 @@ import {
   gcsOf,
   type LauncherWaits,
   parseLauncherLine,
+  type StandbyMessage,
   type StartMessage,
   waitsFor
 } from './ray/launcher.ts'
@@ -56,6 +57,9 @@ const LAUNCHER = 'ray/launch.py'
 
 /** How long Ray may take to start by default, ms. It takes 2-5 s on a quiet machine. */
 export const START_TIMEOUT_MS = 60_000
+
+/** What differs between the start messages of a head and a worker. */
+type RoleMessage = Omit<StartMessage, 'token' | keyof LauncherWaits>
 
 /** A `RayLease`, or a double of one in tests. */
 export type RayNode = Pick<RayLease, keyof RayLease>
@@ -74,6 +78,11 @@ export class RayLease {
   #logFile = ''
   #root = ''
   readonly #started = Promise.withResolvers<void>()
+  /** Resolves once programs can start, although Ray is not up. */
+  readonly #opened = Promise.withResolvers<void>()
+  /** Set if Ray starts on demand. */
+  #deferredLaunch: (() => Promise<void>) | undefined
+  #demanded: Promise<void> | undefined
   readonly #drivers = new Set<Driver>()
   #prepared: Promise<void> | undefined
   #sandbox: SandboxProcess | undefined
@@ -118,9 +127,14 @@ export class RayLease {
     return this.#options.withoutRay !== true
   }
 
-  /** Whether Ray is known to be that of the managed environment, so that its launcher can start with the sandbox. */
-  get #launchesAhead(): boolean {
+  /** Whether Ray is known to be that of the managed environment. */
+  get #isManaged(): boolean {
     return this.#usesRay && this.#options.isRayInImage !== true && this.#options.mayBeOtherRay !== true
+  }
+
+  /** Whether the launcher starts with the sandbox, as its first program. */
+  get #launchesAhead(): boolean {
+    return this.#isManaged && this.#options.mayBeOnDemand !== true
   }
 
   /** Whether Ray's last start on this host succeeded. */
@@ -146,6 +160,11 @@ export class RayLease {
   async startWorker(start: WorkerOptions): Promise<void> {
     const args = workerArguments(start.headAddress, this.#nodeOptions(start, start.nodeIp))
     await this.#start(start, { args, waitFor: gcsOf(start.headAddress) })
+  }
+
+  /** Starts the Ray that `onDemand` has left out, and resolves once it is up. Its timeout begins now. Idempotent. */
+  async demand(): Promise<void> {
+    await (this.#demanded ??= this.#deferredLaunch?.() ?? this.#started.promise)
   }
 
   /** Starts the job's program, and resolves while it runs. */
@@ -238,11 +257,39 @@ export class RayLease {
     this.#tail = await followFile(this.#logFile, (line) => this.#onLine(line))
   }
 
-  async #start(start: StartOptions, message: Omit<StartMessage, 'token' | keyof LauncherWaits>): Promise<void> {
+  async #start(start: StartOptions, message: RoleMessage): Promise<void> {
     // These are set before anything else, because a program with `held` can be started before Ray.
     this.#token = start.token
     this.#ambient = ambientVariables(start.env ?? {})
     this.#elastic = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
+    if (start.onDemand !== true) return await this.#launch(start, message)
+    const standingBy = this.#standBy(start, message)
+    this.#deferredLaunch = async () => {
+      await standingBy
+      // This frees the GCS's port.
+      this.#sandbox?.stdin.end()
+      await this.#launch(start, message)
+    }
+    await standingBy
+  }
+
+  async #standBy(start: StartOptions, { announce }: RoleMessage): Promise<void> {
+    const sandbox = await this.#runningSandbox()
+    // With workers, a client that does not wait for them would see only a part of its cluster.
+    const listen = start.isAlone === true ? announce : undefined
+    const message: StandbyMessage = { token: start.token, onDemand: true, listen }
+    sandbox.stdin.write(`${JSON.stringify(message)}\n`)
+    using _ = this.#startTimer(start, 'the sandbox')
+    // `#started` rejects if the sandbox ends.
+    await Promise.race([this.#opened.promise, this.#started.promise])
+  }
+
+  #startTimer({ timeoutMs = START_TIMEOUT_MS }: StartOptions, what: string): AwakeTimer {
+    const reason = `${what} did not start within ${timeoutMs / 1000} s`
+    return new AwakeTimer(() => void this.#fail(RayErrorCode.startTimeout, reason), timeoutMs)
+  }
+
+  async #launch(start: StartOptions, message: RoleMessage): Promise<void> {
     const sandbox = await this.#runningSandbox()
     if (this.#isOtherRay && start.image === undefined) this.#isOtherRay = (await start.hasRayPackage) === true
     const env = {
@@ -257,17 +304,14 @@ export class RayLease {
     // The job API's keys derive from the token. A cluster that the program starts needs only one that all members share.
     const token = this.#usesRay ? start.token : hash('sha256', `swarm/own-cluster/v1|${start.token}`)
     launcher.stdin.end(`${JSON.stringify({ ...message, token, env, ...waitsFor(start) })}\n`)
-    const timeoutMs = start.timeoutMs ?? START_TIMEOUT_MS
-    const onTimeout = (): void =>
-      void this.#fail(RayErrorCode.startTimeout, `Ray did not start within ${timeoutMs / 1000} s`)
-    using _ = new AwakeTimer(onTimeout, timeoutMs)
+    using _ = this.#startTimer(start, 'Ray')
     try {
       await this.#started.promise
-      if (this.#launchesAhead) this.#host.lastStartWorked = true
+      if (this.#isManaged) this.#host.lastStartWorked = true
     } catch (error) {
       // The stop of a lease says nothing about Ray.
       const isStopped = (error as RayError).code === RayErrorCode.notPrepared
-      if (this.#launchesAhead && !isStopped) this.#host.lastStartWorked = false
+      if (this.#isManaged && !isStopped) this.#host.lastStartWorked = false
       throw error
     }
   }
@@ -286,7 +330,8 @@ export class RayLease {
     if (image === undefined) {
       const sizes = this.#usesRay ? {} : ownClusterEnvironment(this.#options.limits)
       const base = { ...this.#environment(), ...this.#forVersion(this.#elastic), ...sizes }
-      return driverSpec({ ...options, withoutCluster: !this.#usesRay }, base, this.#ambient, this.#root)
+      const cluster = { withoutCluster: !this.#usesRay, demandsRay: this.#deferredLaunch !== undefined }
+      return driverSpec({ ...options, ...cluster }, base, this.#ambient, this.#root)
     }
     const alone = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
     // Where there is no cluster, a program can start a Ray of its own.
@@ -294,7 +339,7 @@ export class RayLease {
     return { ...alone, env: { ...alone.env, ...driverSpec(options, this.#imageEnvironment(image), this.#ambient).env } }
   }
 
-  /** Starts the launcher once the job's image or packages are there, with their Ray if they have one. */
+  /** Starts the launcher on demand, or once the job's image or packages are there, with their Ray if they have one. */
   async #launchLate(image: ImageSettings | undefined): Promise<SandboxProcess> {
     const source = programSource(LAUNCHER)
     const isManaged = image === undefined && !this.#isOtherRay
@@ -347,6 +392,7 @@ export class RayLease {
     if (event.type === 'died') void this.#onPartEnd(event.process, RayErrorCode.died, `${event.process} ended`)
     else if (event.type === 'ended') void this.#onPartEnd('ray', RayErrorCode.died, describeEnd(event.code, memoryMib))
     else this.#onEvent(event)
+    if (event.type === 'open') this.#opened.resolve()
     if (event.type === 'started') this.#started.resolve()
   }
 

@@ -27,6 +27,8 @@ export interface PrepareOptions extends Omit<SandboxParts, 'environment' | 'logF
   isRayInImage?: boolean
   /** Whether the job's image or packages may have another version of Ray than this host. Default false. */
   mayBeOtherRay?: boolean
+  /** Whether Ray may start on demand, so that it is not imported ahead. Default false. */
+  mayBeOnDemand?: boolean
 }
 
 /** What a Ray node needs to know once the members are committed. */
@@ -52,6 +54,10 @@ export interface StartOptions {
    * before a driver connects. Default false.
    */
   perNode?: boolean
+  /** Leaves Ray's start to `demand`, and resolves once programs can start. Needs `mayBeOnDemand`. Default false. */
+  onDemand?: boolean
+  /** Whether the head has no workers. With `onDemand`, a connection to its port then reports `wanted`. */
+  isAlone?: boolean
   /** Whether the job's program starts while Ray still does. Ray's helpers then wait for it. Default false. */
   programAhead?: boolean
   /**
@@ -86,6 +92,8 @@ export type RayEvent =
   | { type: 'ready' }
   /** Programs can start if they wait for Ray by themselves (see `DriverOptions.waitsForRay`). */
   | { type: 'open' }
+  /** Something has tried to connect to a Ray that starts on demand. */
+  | { type: 'wanted' }
   /** The head's GCS accepts connections, so workers and the driver can start. */
   | { type: 'listening' }
   /** Ray has started. */

@@ -127,6 +127,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
       done.push('worker')
       await gates.start
     },
+    demand: async () => {},
     lastStartWorked: () => gates.isFirstRay !== true,
     startDriver: async (options) => {
       if (options.waitsForRay === true) done.push('before Ray')

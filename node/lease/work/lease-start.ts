@@ -1,4 +1,7 @@
-/** Gets a member ready for its job's program: starts Ray, and lets the program start before Ray is up where that is safe. */
+/**
+ * Gets a member ready for its job's program: starts Ray unless that happens on demand, and lets the program start before
+ * Ray is up where that is safe.
+ */
 import type { Effect } from '../../../protocol/effects.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'
@@ -53,7 +56,7 @@ export class LeaseStart {
     const fetched = steps.folders.then(async () => await parts.program.fetchEnv())
     await Promise.all([fetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
-    this.#isAheadOfRay = !parts.setup.isWanted && this.#mayStartAhead()
+    this.#isAheadOfRay = !parts.setup.isWanted && !parts.ray.isOnDemand && this.#mayStartAhead()
     let waitsOnlyForRay = false
     const hasRay = Promise.withResolvers<boolean>()
     hasRay.promise.catch(() => {})
@@ -90,7 +93,9 @@ export class LeaseStart {
       !this.#mayInstall &&
       !parts.environment.mayReplaceRayPackages &&
       !parts.preparation.isWanted(env)
-    const timing = { workerAhead, programAhead: this.#isAheadOfRay, hasRayPackage: hasRay.promise }
+    // Ray's helpers wait for a driver on their own member, which the other members do not have.
+    const programAhead = this.#isAheadOfRay || (parts.ray.isOnDemand && parts.network.members.length === 1)
+    const timing = { workerAhead, programAhead, hasRayPackage: hasRay.promise }
     // Without Ray, only the program has to wait for the image.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
     const caches = await parts.volumes.rayVariables(env)
@@ -182,6 +187,10 @@ export class LeaseStart {
   async #openJobApi(token: string): Promise<void> {
     const { lease, parts } = this.#options
     const { members } = parts.network
+    if (parts.ray.isOnDemand) {
+      parts.jobApi.own.add(parts.rayDemand.route)
+      parts.jobApi.mesh.add(parts.rayDemand.meshRoute)
+    }
     await parts.jobApi.open(token, members)
     void parts.bandwidth.run()
     const others = members.filter(({ peer }) => peer !== lease.self)

@@ -216,6 +216,8 @@ export class LeaseWork {
 
   onRay(event: RayEvent): void {
     if (event.type === 'open') this.#start.allowEarlyStart()
+    if (event.type === 'wanted' && this.parts.ray.isOnDemand)
+      this.parts.reports.watch(this.parts.rayDemand.startCluster(), EndCause.runtimeFailed)
     if (event.type === 'listening') this.parts.reports.send({ type: 'headListening' })
     if (event.type === 'died' && !this.parts.ray.isStarting)
       this.parts.reports.fail(EndCause.runtimeFailed, new Error(event.reason))

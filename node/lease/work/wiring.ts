@@ -31,6 +31,7 @@ import { LeaseProgram } from './parts/program.ts'
 import { LeaseProject } from './parts/preparation/project.ts'
 import { leasePython, type OtherPython } from './parts/python.ts'
 import { LeaseRay } from './parts/ray.ts'
+import { RayDemand } from './ray-demand.ts'
 import { HOLD_END_MS, LeaseReports } from './parts/reports.ts'
 import { LeaseResults } from './parts/results.ts'
 import { LeaseSaving } from './parts/saving.ts'
@@ -49,6 +50,7 @@ export interface ConnectedParts extends LeaseParts {
   volumes: LeaseVolumes
   project: LeaseProject
   check: LeaseCheck
+  rayDemand: RayDemand
 }
 
 export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): ConnectedParts {
@@ -157,13 +159,26 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
   const setup = new LeaseSetup({ ...context, program, network, jobApi, files, saving, reports, lock, volumes, check })
+  const rayDemand = new RayDemand({
+    ...context,
+    network,
+    agent: jobApi.agent,
+    startHere: async () => await parts.ray.demand(),
+    onFailed: (error) => reports.fail(EndCause.runtimeFailed, error)
+  })
   const parts: ConnectedParts = {
+    rayDemand,
     setup,
     volumes,
     project,
     check,
     ...{ reports, files, network, paths, program, image, jobApi, saving, data, python, preparation },
-    ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
+    ray: new LeaseRay({
+      ...context,
+      network,
+      onEvicted: (error) => reports.fail(EndCause.outOfMemory, error),
+      startCluster: async () => await rayDemand.startCluster()
+    }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' && options.sharesNetwork !== true }),
     attachments,
     bandwidth,

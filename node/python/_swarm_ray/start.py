@@ -1,4 +1,4 @@
-"""Lets a program start before Ray is up: its `ray.init` calls `wait_if_early` before it connects."""
+"""Lets a program start before Ray is up or even started: its `ray.init` calls `wait_if_early` before it connects."""
 
 import json
 import os
@@ -15,6 +15,9 @@ HELPERS_FILE = f"{ROOT}/ray/.needs-helpers"
 LOG_FILE = f"{ROOT}/ray/t/session_latest/logs/log_monitor.log"
 MAX_LOG_WAIT_S = 10
 LOOK_EVERY_S = 0.01
+# As in `node/lease/sandbox/spec.ts`. A program may not pass `SWARM_API` on to its children.
+JOB_API = "127.0.0.1:20080"
+ASK_EVERY_S = 0.1
 
 
 def wait_if_early(settings):
@@ -24,11 +27,30 @@ def wait_if_early(settings):
     job_config = json.loads(os.environ.get("RAY_JOB_CONFIG_JSON_ENV_VAR", "{}"))
     if settings.get("runtime_env") or settings.get("job_config") or job_config.get("runtime_env"):
         open(HELPERS_FILE, "w").close()
+    if os.environ["SWARM_WAITS_FOR_RAY"] == "on-demand":
+        _demand()
     while not os.path.exists(UP_FILE):
         time.sleep(LOOK_EVERY_S)
     deadline = time.monotonic() + MAX_LOG_WAIT_S
     while not _has_text(LOG_FILE) and time.monotonic() < deadline:
         time.sleep(LOOK_EVERY_S)
+
+
+def _demand() -> None:
+    """Has the node start Ray on all members, see `node/lease/work/ray-demand.ts`. If that fails, it ends the program."""
+    from contextlib import closing
+    from http import HTTPStatus
+    from http.client import HTTPConnection
+
+    while True:
+        with closing(HTTPConnection(JOB_API)) as connection:
+            connection.request("POST", "/ray")
+            status = connection.getresponse().status
+        if status == HTTPStatus.NO_CONTENT:
+            return
+        if status not in (HTTPStatus.ACCEPTED, HTTPStatus.SERVICE_UNAVAILABLE):
+            raise ConnectionError(f"Swarm cannot start Ray: its job API answered with status {status}")
+        time.sleep(ASK_EVERY_S)
 
 
 def _has_text(path):

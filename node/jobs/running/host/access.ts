@@ -71,6 +71,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   }
   const replacement = replacementNumber(commit?.members ?? [], self)
   const isElastic = (commit?.minNodes ?? 0) > 0
+  // A replacement would have to learn whether Ray runs, and may be an older provider.
+  const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes)
   return {
     requester,
     driver: commit?.driver,
@@ -100,6 +102,10 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,
     buildsSources:
       commit?.members.every(({ grant }) => grant.body.versions.features?.includes(Feature.sourceBuilds)) === true,
+    mayDeferRay,
+    defersRay:
+      mayDeferRay &&
+      commit?.members.every(({ grant }) => grant.body.versions.features?.includes(Feature.rayOnDemand)) === true,
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,
     storage,

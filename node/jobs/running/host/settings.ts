@@ -88,6 +88,7 @@ export function hostSettings(
         Feature.otherRay,
         Feature.paidGrace,
         Feature.advance,
+        Feature.rayOnDemand,
         Feature.slurm,
         Feature.slurmSignal,
         Feature.split,

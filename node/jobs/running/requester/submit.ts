@@ -35,6 +35,7 @@ import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { inputsOf } from './job-inputs.ts'
 import { type Lineage, originOf } from './lineage.ts'
+import { mentionsRay } from '../../ray-hints.ts'
 import { packSource, type SourceOptions } from './source.ts'
 import { withRequirementsText } from '../../snapshot.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
@@ -108,7 +109,8 @@ async function packAndKeep(
     const image = asked.image === undefined ? undefined : await ownImages.resolve(asked.image, signal)
     if (image !== undefined && asked.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
     const packages = asked.apt === undefined ? undefined : await ownImages.resolvePackages(asked.apt, signal)
-    const submission = image === undefined ? asked : { ...asked, command: commandIn(image, asked.command) }
+    const submission =
+      image === undefined ? await withRayOnDemand(asked) : { ...asked, command: commandIn(image, asked.command) }
     const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
     const { file, blob, count, parts, groupList: list, ...notes } = await packing
     const system = systemOf(image, packages)
@@ -238,6 +240,13 @@ function withStrict(submission: JobSubmission): JobSubmission {
     needs: withFeature(needs, Feature.strict),
     packages: packages && { ...packages, isOptional: false }
   }
+}
+
+/** Lets providers start Ray on demand, unless the job names a version of it, or seems to use it. */
+async function withRayOnDemand(submission: JobSubmission): Promise<JobSubmission> {
+  const { needs } = submission
+  if (needs.ray !== '' || (await mentionsRay(submission))) return submission
+  return { ...submission, needs: { ...needs, rayOnDemand: true } }
 }
 
 /** In seconds. By default torchrun kills its workers 30 s after SIGTERM, whatever the grace period. */

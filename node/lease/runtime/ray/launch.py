@@ -6,7 +6,8 @@ takes a second. Nothing of the job runs before the start message, which is one l
 
     {"token": "hex", "args": ["start", "--head", ...], "env": {"K": "V"}, "waitFor": {"host": "100.64.255.1", "port": 20001}}
 
-For a job that brings its own Ray, 2.52 or later, it is started in the job's image or venv once that is ready.
+For a job that brings its own Ray, 2.52 or later, it is started in the job's image or venv once that is ready. If Ray
+starts on demand, so does this program.
 
 `StartMessage` in `launcher.ts` explains its fields. The launcher also shortens Ray's own waits and leaves out what
 nobody uses. On two cores with Ray 2.60.0, a head is up 1.1-1.3 s after the start message instead of 2.1-3.3 s.
@@ -109,8 +110,9 @@ def ray_minor() -> tuple[int, ...]:
 
 
 def write_token(token):
-    fd = os.open(f"{ROOT}/ray/token", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
-    os.write(fd, token.encode())
+    fd = os.open(f"{ROOT}/ray/token", os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+    # After a start on demand, a program may be reading the same token. The file must not be empty meanwhile.
+    os.ftruncate(fd, os.write(fd, token.encode()))
     os.close(fd)
 
 

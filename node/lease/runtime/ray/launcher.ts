@@ -35,17 +35,28 @@ export interface StartMessage {
   dashboardPort?: number
 }
 
+/** The line for `plain.py` in a job whose Ray starts on demand. */
+export interface StandbyMessage {
+  token: string
+  onDemand: true
+  /** The GCS's address. `plain.py` listens there until a client connects or its input ends. */
+  listen?: { host: string; port: number } | undefined
+}
+
 /** What of Ray gives way to the job's program. */
 export type LauncherWaits = Pick<StartMessage, 'helpersAfterS' | 'logsAfterS' | 'givesWay'>
 
 /** @param start see `StartOptions` */
 export function waitsFor({
   perNode = false,
-  programAhead = false
+  programAhead = false,
+  onDemand = false
 }: {
   perNode?: boolean
   programAhead?: boolean
+  onDemand?: boolean
 }): LauncherWaits {
+  if (perNode && onDemand) return { helpersAfterS: 0, logsAfterS: 0, givesWay: true }
   if (perNode) return { helpersAfterS: RANKS_HELPERS_AFTER_S, logsAfterS: RANKS_HELPERS_AFTER_S, givesWay: true }
   return { helpersAfterS: programAhead ? PROGRAM_HELPERS_AFTER_S : 0, logsAfterS: 0, givesWay: false }
 }
@@ -54,6 +65,7 @@ export function waitsFor({
 export type LauncherLine =
   | { type: 'ready' }
   | { type: 'open' }
+  | { type: 'wanted' }
   | { type: 'listening' }
   | { type: 'started' }
   | { type: 'died'; process: 'raylet' | 'gcs_server' }
@@ -61,6 +73,7 @@ export type LauncherLine =
   | { type: 'log'; line: string }
 
 const PREFIX = 'swarm-launcher '
+const PLAIN_EVENTS = ['ready', 'open', 'wanted', 'listening', 'started'] as const
 
 /** `ray start` prints this 0.14-0.35 s after the GCS lists the node as ALIVE. */
 const STARTED = /(?:^|\s)Ray runtime started\.$/
@@ -74,7 +87,8 @@ export function parseLauncherLine(line: string): LauncherLine {
   if (!line.startsWith(PREFIX)) return { type: 'log', line }
   try {
     const { event, process, code } = JSON.parse(line.slice(PREFIX.length)) as Record<string, unknown>
-    if (event === 'ready' || event === 'open' || event === 'listening' || event === 'started') return { type: event }
+    const type = PLAIN_EVENTS.find((each) => each === event)
+    if (type !== undefined) return { type }
     if (event === 'died' && (process === 'raylet' || process === 'gcs_server')) return { type: 'died', process }
     if (event === 'ended' && typeof code === 'number') return { type: 'ended', code }
   } catch {}

@@ -63,6 +63,10 @@ export interface LeaseInfo {
   /** Whether the lease is past Started, and so billed. */
   isRunning?: boolean
   hasSetup?: boolean
+  /** Whether the job allows Ray to start on demand. Known before the Commit. */
+  mayDeferRay?: boolean
+  /** Whether it does, and all members support that. */
+  defersRay?: boolean
   /** The time limit, from Started on. */
   termMs?: number | undefined
   /** Whether the job has `--forget`. */

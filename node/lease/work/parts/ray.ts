@@ -14,13 +14,15 @@ import type { LeaseContext } from './context.ts'
 import type { LeaseNetwork } from './network.ts'
 import { hostNames, memberAddresses } from '../names.ts'
 
-export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'effect' | 'info'> {
+export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'effect' | 'info' | 'timeStep'> {
   ray: RayNode
   privileged: Privileged
   /** The devices of the units. Claimed units have none. */
   devices: ReadonlyMap<string, GpuDevice>
   network: LeaseNetwork
   onEvicted: (error: Error) => void
+  /** Starts a Ray that was left out on all members. */
+  startCluster: () => Promise<void>
 }
 
 export interface LeaseRayStart
@@ -49,6 +51,17 @@ export class LeaseRay {
     return effect.withoutRay !== true && needsOtherRay(info() ?? {})
   }
 
+  /** Whether Ray starts only when the job needs it. All members decide alike, from the Commit. */
+  get isOnDemand(): boolean {
+    return this.#mayBeOnDemand && this.#options.info()?.defersRay === true
+  }
+
+  get #mayBeOnDemand(): boolean {
+    const { effect, info } = this.#options
+    const { mayDeferRay = false, wantsImage = false } = info() ?? {}
+    return mayDeferRay && effect.withoutRay !== true && !wantsImage && !this.mayBeOther
+  }
+
   /** Makes the sandbox with the limits of the leased units. */
   async prepare(folders: Pick<PrepareOptions, 'workDir' | 'dataDir' | 'logDir'>): Promise<void> {
     const { ray, name, devices, effect, info } = this.#options
@@ -63,7 +76,8 @@ export class LeaseRay {
       gpuCount: effect.units.filter(isGpu).length,
       withoutRay: effect.withoutRay === true,
       isRayInImage: effect.withoutRay !== true && info()?.wantsImage === true,
-      mayBeOtherRay: this.mayBeOther
+      mayBeOtherRay: this.mayBeOther,
+      mayBeOnDemand: this.#mayBeOnDemand
     })
     if (slot !== undefined) this.#guardMemory(slot.memoryMib, limits.memoryMib)
   }
@@ -78,7 +92,7 @@ export class LeaseRay {
   }
 
   /**
-   * Starts Ray. Resolves when it runs.
+   * Starts Ray, unless that happens on demand. Resolves when programs can start.
    * @param startParallelSteps starts the steps that run alongside. `start` waits for them too, and rejects with the
    * first failure.
    */
@@ -97,7 +111,8 @@ export class LeaseRay {
     const headMs = role === 'worker' && mayInstall ? MAX_PHASE_TIMEOUT_MS : 0
     const timeoutMs = Math.max(START_TIMEOUT_MS, startMs, headMs)
     const own = { provider: self, labels, elastic: isElastic, perNode: isPerNode, importsDataAhead, timeoutMs }
-    const start = { headAddress: HEAD_ADDRESS, ...own, ...given }
+    const demand = { onDemand: this.isOnDemand, isAlone: network.members.length === 1 }
+    const start = { headAddress: HEAD_ADDRESS, ...own, ...demand, ...given }
     const nodeIp = memberAddresses(effect.job, self, index).ipv4
     this.#starting = true
     const starting = role === 'head' ? ray.startHead(start) : ray.startWorker({ ...start, nodeIp })
@@ -108,9 +123,18 @@ export class LeaseRay {
     await Promise.all([started, ...startParallelSteps()])
   }
 
+  /** Starts Ray on this member after all. Resolves when it runs. */
+  async demand(): Promise<void> {
+    const { ray, timeStep } = this.#options
+    this.#starting = true
+    await timeStep('ray on demand', async () => await ray.demand())
+    this.#starting = false
+  }
+
   /** Connects to Ray's dashboard on this member. Every request needs the headers. */
   async dashboard(): Promise<{ socket: Duplex; headers: Record<string, string> }> {
     const { ray, privileged, name } = this.#options
+    if (this.isOnDemand) await this.#options.startCluster()
     await ray.openDashboard()
     const socket = await privileged.connect(name, RayPort.dashboard)
     return { socket, headers: { authorization: `Bearer ${this.#token}` } }

@@ -1,0 +1,59 @@
+/**
+ * Guesses whether a job uses Ray. Providers start it on demand otherwise, so a wrong guess costs only time. This runs in
+ * the node for every job, and so reads far less than `programNeeds` may.
+ */
+import { readFile, stat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import type { JobSubmission } from './job.ts'
+
+const MAX_PATHS = 200
+const MAX_BYTES = 2 ** 20
+
+/** `/ray/output` is only a path in the sandbox. */
+const RAY = /\bray\b(?!\/)|\bRAY_|\bswarm\.(train|tune)\b/
+const PROGRAM = /\b[\w./-]{1,200}\.(?:py|sh)\b/g
+/** As in `import a.b`, `from a.b import c`, `python -m a.b` and `serve run a.b:app`. */
+const MODULE = /(?:\bimport|\bfrom|-m|\brun) +\.?(\w[\w.]{0,200})/g
+
+type Job = Pick<JobSubmission, 'command' | 'env' | 'source' | 'origin' | 'setup' | 'packages' | 'requirementsText'>
+
+/** Whether the job names Ray in its command, variables or packages, or in the first files that the command leads to. */
+export async function mentionsRay(job: Job): Promise<boolean> {
+  const { command, env, source, origin, setup = '', packages, requirementsText } = job
+  const commands = `${command.join(' ')}\n${setup}`
+  const texts = [commands, ...Object.keys(env), packages?.text, requirementsText]
+  if (packages?.conda?.usesRay === true || RAY.test(texts.join('\n'))) return true
+  const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
+  return dir !== '' && (await filesMentionRay(dir, commands))
+}
+
+async function filesMentionRay(dir: string, commands: string): Promise<boolean> {
+  const paths = new Set(namesIn(commands).map((name) => join(dir, name)))
+  let bytesLeft = MAX_BYTES
+  let pathsLeft = MAX_PATHS
+  // The set grows during the loop.
+  for (const path of paths) {
+    if (pathsLeft-- === 0) break
+    const text = await readUpTo(path, bytesLeft)
+    if (RAY.test(text)) return true
+    bytesLeft -= text.length
+    for (const name of namesIn(text).slice(0, MAX_PATHS)) paths.add(join(dirname(path), name)).add(join(dir, name))
+  }
+  return false
+}
+
+/** The files that a text may start or import. */
+function namesIn(text: string): string[] {
+  const modules = [...text.matchAll(MODULE)].map(([, name = '']) => name.replaceAll('.', '/'))
+  return [...(text.match(PROGRAM) ?? []), ...modules.flatMap((module) => [`${module}.py`, `${module}/__init__.py`])]
+}
+
+/** Empty if this is no readable file of at most that size. */
+async function readUpTo(path: string, maxBytes: number): Promise<string> {
+  try {
+    const info = await stat(path)
+    return info.isFile() && info.size <= maxBytes ? await readFile(path, 'latin1') : ''
+  } catch {
+    return ''
+  }
+}

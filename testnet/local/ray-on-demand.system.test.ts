@@ -1,0 +1,78 @@
+/** Jobs that do not mention Ray begin without it, and get their whole cluster as soon as they need it. */
+import type { ExecutionContext } from 'ava'
+import { stage } from './_shared-stage.ts'
+import { NEEDS, test as it } from './_stage.ts'
+import { TASKS_ON_ALL_NODES, unguessable } from './_unguessable.ts'
+
+/** Runs a program that has to succeed, and resolves with its output. */
+async function run(t: ExecutionContext, program: string, ...flags: string[]): Promise<string> {
+  const { code, stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(program, flags, { ray: true }))
+  t.is(code, 0, stdout + stderr)
+  return stdout
+}
+
+it(`${NEEDS} two providers start Ray at the program's ray.init, which sees both`, async (t) => {
+  t.regex(await run(t, TASKS_ON_ALL_NODES, '--nodes', '2'), /started before: False\n.*nodes: 2$/ms)
+})
+
+it(`${NEEDS} any rank can start the cluster, also with a command of Ray in a child process`, async (t) => {
+  const program = unguessable(`
+import os, subprocess
+if os.environ["SWARM_NODE_RANK"] == "1":
+    subprocess.run(["ray", "health-check"], check=True)
+    import ray
+    print("answer:", ray.get(ray.remote(lambda: 42).remote()), "from", len(ray.nodes()))
+`)
+  t.regex(await run(t, program, '--nodes', '2', '--per-node'), /answer: 42 from 2$/m)
+})
+
+it(`${NEEDS} on one provider, a Python without Swarm's hooks starts Ray by connecting to it`, async (t) => {
+  const program = unguessable(`
+import os, subprocess, sys
+env = {name: value for name, value in os.environ.items() if not name.startswith("SWARM_")}
+task = "import ray; print('answer:', ray.get(ray.remote(lambda: 42).remote()))"
+subprocess.run([sys.executable, "-c", task], env=env, check=True)
+`)
+  t.regex(await run(t, program), /answer: 42$/m)
+})
+
+it(`${NEEDS} a job that can lose a provider has Ray from the beginning`, async (t) => {
+  const program = 'import os; print("started:", os.path.exists(os.path.expanduser("~/t/session_latest")))'
+  t.regex(await run(t, program, '--nodes', '2', '--min-nodes', '1'), /started: True$/m)
+})
+
+it(`${NEEDS} swarm job exec starts Ray in a running job`, async (t) => {
+  const { requester } = stage
+  const job = await stage.submit(requester, 'import time; print("here"); time.sleep(600)', { ray: true })
+  await stage.waitForProgram(requester, job)
+  const { code, stdout, stderr } = await stage.swarm(requester, 'job', 'exec', job, '--', 'ray', 'list', 'nodes')
+  t.is(code, 0, stdout + stderr)
+  t.regex(stdout, /ALIVE/)
+})
+
+it(`${NEEDS} a Ray that fails to start on any member ends the job, even if the program would go on without it`, async (t) => {
+  const program = unguessable(`
+import os, socket, time
+first = (os.environ["MASTER_ADDR"], int(os.environ["MASTER_PORT"]))
+if os.environ["SWARM_NODE_RANK"] == "1":
+    # Ray cannot make its directory here.
+    os.rename(os.path.expanduser("~/t"), os.path.expanduser("~/moved"))
+    open(os.path.expanduser("~/t"), "w").close()
+    while (connection := socket.socket()).connect_ex(first) != 0:
+        time.sleep(0.05)
+    connection.recv(1)
+    raise SystemExit
+connection = socket.create_server(first).accept()
+try:
+    import ray
+    ray.init()
+except Exception:
+    pass
+print("went on")
+`)
+  const { requester } = stage
+  const job = await stage.submit(requester, program, { ray: true, nodes: 2, needs: { perNode: true } })
+  const { outcome } = await stage.waitForEnd(requester, job)
+  t.is(outcome?.cause, 'runtime-failed', JSON.stringify(outcome))
+  t.regex(outcome?.detail ?? '', /the Ray node exited/)
+})
