@@ -57,6 +57,7 @@ const UNUSED_FILES = [
   // Sources and tests.
   'node_modules/{zod,micro-eth-signer,micro-packed}/src',
   'node_modules/**/@noble/*/src',
+  'node_modules/{@libp2p/*,@chainsafe/libp2p-*,@multiformats/*,libp2p,multiformats}/src',
   'node_modules/{bintrees,pino,abstract-level}/test',
   'node_modules/@fastify/busboy/{test,bench,benchmarks}',
   'node_modules/@expo-google-fonts/noto-sans/{[1-35789]*,*_Italic,*/*.png}'
