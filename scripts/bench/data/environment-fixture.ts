@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import type { PythonEnvironment } from '../../../node/lease/environment/python.ts'
 import { digestOfText, Layers } from '../../../node/lease/environment/layers/layers.ts'
-import { cachedSettings, pipSettings } from '../../../node/lease/environment/packages/pip-settings.ts'
+import { cachedSettings } from '../../../node/lease/environment/packages/pip-settings.ts'
 import { whyNoUv } from '../../../node/lease/environment/packages/uv.ts'
 import { ownerName, whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { createPrivileged } from '../../../node/machine/privileged/privileged.ts'
@@ -47,7 +47,7 @@ export async function build(
     privileged: createPrivileged({ owner: ownerName(letter), stateDir: join(dir, `state-${letter}`) }),
     environment,
     readOnly: readOnlyPaths(environment),
-    settings: cachedSettings(async () => await pipSettings(environment, process.env)),
+    settings: cachedSettings(environment, process.env),
     wallMs: () => Date.now(),
     onChange: () => {}
   })

@@ -30,15 +30,13 @@ export interface Environments {
 export async function openEnvironments(config: Config, host: Host, clock: Clock): Promise<Environments | undefined> {
   const { privileged, environment } = host
   if (privileged === undefined || environment === undefined || whyNoBuilds(config, host) !== undefined) return undefined
-  const [{ Layers: LayersClass, layersFolder }, { cachedSettings, pipSettings }, { readOnlyPaths }] = await Promise.all(
-    [
-      import('../../../lease/environment/layers/layers.ts'),
-      import('../../../lease/environment/packages/pip-settings.ts'),
-      import('../../../lease/sandbox/spec.ts')
-    ]
-  )
+  const [{ Layers: LayersClass, layersFolder }, { cachedSettings }, { readOnlyPaths }] = await Promise.all([
+    import('../../../lease/environment/layers/layers.ts'),
+    import('../../../lease/environment/packages/pip-settings.ts'),
+    import('../../../lease/sandbox/spec.ts')
+  ])
   const dir = config.environmentsDir ?? layersFolder(environment)
-  const settings = cachedSettings(async () => await pipSettings(environment, process.env))
+  const settings = cachedSettings(environment, process.env)
   const indexes = config.packageIndexes.filter((entry) => entry !== PYTORCH)
   let notify = (): void => {}
   const layers = new LayersClass({

@@ -5,9 +5,11 @@
  */
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { readFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { homeFolder } from '../../../core/disk/user-folders.ts'
 import { HELPER_MS } from '../../../machine/privileged/host/awake.ts'
 import type { PythonEnvironment } from '../python.ts'
 
@@ -32,14 +34,20 @@ export interface PipSettings {
   constraints?: string[]
 }
 
+type Python = Pick<PythonEnvironment, 'python'>
+
 /** Asks pip for the owner's settings. @param env the node's own environment */
-export async function pipSettings(
-  environment: Pick<PythonEnvironment, 'python'>,
-  env: NodeJS.ProcessEnv
-): Promise<PipSettings> {
-  const { stdout } = await run(environment.python, ['-I', '-m', 'pip', 'config', 'list'], { env, timeout: HELPER_MS })
+export async function pipSettings(environment: Python, env: NodeJS.ProcessEnv): Promise<PipSettings> {
+  return settingsIn(await listConfig(environment, env), env)
+}
+
+async function listConfig({ python }: Python, env: NodeJS.ProcessEnv): Promise<string> {
+  return (await run(python, ['-I', '-m', 'pip', 'config', 'list'], { env, timeout: HELPER_MS })).stdout
+}
+
+function settingsIn(listed: string, env: NodeJS.ProcessEnv): PipSettings {
   const network = Object.entries(env).filter(([name, value]) => NETWORK_VARIABLES.test(name) && value !== undefined)
-  const variables = { ...(Object.fromEntries(network) as Record<string, string>), ...parsePipConfig(stdout) }
+  const variables = { ...(Object.fromEntries(network) as Record<string, string>), ...parsePipConfig(listed) }
   const { [CONSTRAINT]: constraint = '', ...rest } = variables
   return {
     env: rest,
@@ -48,22 +56,28 @@ export async function pipSettings(
   }
 }
 
-/** How long the answer of pip is used. It takes half a second of a core, and each build needs it several times. */
-const FRESH_MS = 60_000
-
-/** Asks for settings again only if the last answer is older than a minute. */
-export function cachedSettings(ask: () => Promise<PipSettings>): () => Promise<PipSettings> {
-  let last: { settings: Promise<PipSettings>; askedAt: number } | undefined
+/** Like `pipSettings`, but asks pip again only if one of its files has changed. It takes half a second of a core. */
+export function cachedSettings(environment: Python, env: NodeJS.ProcessEnv): () => Promise<PipSettings> {
+  let last: { files: string; listed: Promise<string> } | undefined
+  const textOf = async (file: string): Promise<string> => await readFile(file, 'latin1').catch(() => '')
   return async () => {
-    if (last === undefined || performance.now() - last.askedAt > FRESH_MS)
-      last = { settings: ask(), askedAt: performance.now() }
+    const files = JSON.stringify(await Promise.all(configFiles(environment, env).map(textOf)))
+    if (last?.files !== files) last = { files, listed: listConfig(environment, env) }
     try {
-      return await last.settings
+      return settingsIn(await last.listed, env)
     } catch (error) {
       last = undefined
       throw error
     }
   }
+}
+
+/** Where pip looks for its settings on Linux, as `pip config debug` lists them. */
+export function configFiles({ python }: Python, env: NodeJS.ProcessEnv): string[] {
+  const home = homeFolder(env)
+  const xdg = [...(env['XDG_CONFIG_DIRS'] || '/etc/xdg').split(':'), env['XDG_CONFIG_HOME'] || join(home, '.config')]
+  const dirs = [...xdg.map((dir) => join(dir, 'pip')), '/etc', join(home, '.pip'), dirname(dirname(python))]
+  return [...dirs.map((dir) => join(dir, 'pip.conf')), ...(env['PIP_CONFIG_FILE'] ? [env['PIP_CONFIG_FILE']] : [])]
 }
 
 /**
