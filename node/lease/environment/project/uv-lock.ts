@@ -106,7 +106,9 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   const binding = asked.filter(({ name }) => !overruled.includes(name))
   refuseStale(locked, binding, 'uv lock')
   const { env } = wanted
-  const file = env && hasProject ? await withUvExport(read, lock['requires-python'], { cwd: dir, env }) : read
+  const paths = lock.package.flatMap(pathOf).map((each) => resolve(dirname(path), each))
+  const facts = { python: lock['requires-python'], paths }
+  const file = env && hasProject ? await withUvExport(read, facts, { cwd: dir, env }) : read
   // `uv run` would renew a lock that is older than a package's source.
   const sources = hasProject ? new Sources(dir) : undefined
   const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
@@ -153,6 +155,12 @@ function folderOf({ source }: Package): string | undefined {
   return ['virtual', 'editable', 'directory', 'path']
     .map((kind) => source[kind])
     .find((each) => typeof each === 'string')
+}
+
+/** The directory or file of a package, or of its index, if that is on this machine. */
+function pathOf(row: Package): string[] {
+  const path = folderOf(row) ?? row.source['registry']
+  return typeof path === 'string' && !/^https?:/.test(path) ? [path] : []
 }
 
 function needOf({ name, version, source, marker, extra }: z.infer<typeof Dependency>): Need {

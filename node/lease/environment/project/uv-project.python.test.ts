@@ -1,7 +1,16 @@
 /** What Swarm relies on in the pinned uv: its export to pylock.toml, its log of a stale lock, and its resolver. */
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { makeWheels, serveIndex } from '../_index.ts'
 import { linesIn, projectFolder } from './_project.ts'
@@ -75,6 +84,47 @@ it(`${NEEDS} a lock that no uv here can read is installed, and the summary says 
   const { lines, changes } = await find(dir)
   t.deepEqual(lines, ['ant==2'])
   t.regex(String(changes), /without checking.*Required uv version/)
+})
+
+it(`${NEEDS} uv's answers are reused until anything changes that uv reads`, async (t) => {
+  const member = (name: string, needs: string): string =>
+    `[project]\nname = "${name}"\nversion = "1"\ndependencies = [${needs}]\n[tool.uv]\npackage = false\n`
+  const dir = project(t, 'dependencies = ["ant"]\n[tool.uv.workspace]\nmembers = ["parts/*"]')
+  const home = projectFolder(t, {})
+  const own = { ...env, HOME: home }
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, text)
+  }
+  write(join(dir, 'parts/one/pyproject.toml'), member('one', '"bee"'))
+  await runUv(['lock'], { cwd: dir, env })
+  const fresh = { lines: ['ant==2'], changes: undefined }
+  t.deepEqual(await find(dir, { env: own }), fresh)
+  // No uv would export this version.
+  const [kept = ''] = globSync(join(home, '.cache/swarm/uv-exports/*'))
+  writeFileSync(kept, readFileSync(kept, 'utf8').replace('version = \\"2\\"', 'version = \\"7\\"'))
+  const remembered = { lines: ['ant==7'], changes: undefined }
+  t.deepEqual(await find(dir, { env: own }), remembered)
+
+  const lowest = 'resolution = "lowest"\n'
+  const edits = [
+    [join(dir, 'parts/one/pyproject.toml'), member('one', '"pip"')],
+    [join(dir, 'parts/two/pyproject.toml'), member('two', '')],
+    [join(dir, 'pyproject.toml'), `${readFileSync(join(dir, 'pyproject.toml'), 'utf8')}[tool.uv]\n${lowest}`],
+    [join(dir, 'uv.lock'), readFileSync(join(dir, 'uv.lock'), 'utf8').replace('{ name = "ant" }]', ']')],
+    [join(dir, 'uv.toml'), lowest],
+    [join(home, '.config/uv/uv.toml'), lowest]
+  ] as const
+  for (const [path, text] of edits) {
+    const before = existsSync(path) ? readFileSync(path, 'utf8') : undefined
+    write(path, text)
+    t.like(await find(dir, { env: own }), { lines: fresh.lines }, path)
+    t.regex(String((await find(dir, { env: own })).changes), /out of date/, path)
+    if (before !== undefined) writeFileSync(path, before)
+    else rmSync(path.includes('two') ? dirname(path) : path, { recursive: true })
+  }
+  t.regex(String((await find(dir, { env: { ...own, UV_RESOLUTION: 'lowest' } })).changes), /out of date/)
+  t.deepEqual(await find(dir, { env: own }), remembered)
 })
 
 it(`${NEEDS} the user chooses among conflicting extras`, async (t) => {

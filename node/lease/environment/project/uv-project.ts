@@ -4,6 +4,7 @@ import { basename } from 'node:path'
 import { DEFAULT_PYTHON } from '../versions.ts'
 import { NO_SETS, type ProjectFile } from './declared.ts'
 import { safeReason } from './fetch/downloads.ts'
+import { ExportCache } from './fetch/export-cache.ts'
 import { runUv, type UvRun } from './fetch/local-uv.ts'
 import { holds, MACHINES } from './machines.ts'
 import { packagesOfPylock } from './pylock-file.ts'
@@ -14,17 +15,30 @@ const FROZEN = ['--frozen', '--offline']
 /** uv says only in its verbose log why it does not accept a lock. */
 const STALE = /(?:Resolving despite|Ignoring) existing lockfile:? (.*)/
 
-/**
- * Replaces the packages that Swarm has read from `uv.lock` with those that uv exports. They stay if uv cannot.
- * @param python the lock's `requires-python`
- */
-export async function withUvExport(file: ProjectFile, python: string | undefined, run: UvRun): Promise<ProjectFile> {
-  const [{ stdout, problem }, doubt] = await Promise.all([
-    runUv([...EXPORT, ...FROZEN, '--no-emit-project', '--no-default-groups', ...setFlags(file)], run),
-    // Any Python of the range can check the lock, and this machine may lack that of `.python-version`.
-    checkLock('uv.lock', python === undefined ? [] : [`--python=${python}`], run)
-  ])
+type Doubt = Pick<ProjectFile, 'changes' | 'isStale'>
+
+/** What a `uv.lock` says about itself. */
+export interface LockFacts {
+  /** Its `requires-python`. */
+  python: string | undefined
+  /** Absolute paths of its packages and indexes on this machine. */
+  paths: string[]
+}
+
+/** Replaces the packages that Swarm has read from `uv.lock` with those that uv exports. They stay if uv cannot. */
+export async function withUvExport(file: ProjectFile, { python, paths }: LockFacts, run: UvRun): Promise<ProjectFile> {
+  const args = [...EXPORT, ...FROZEN, '--no-emit-project', '--no-default-groups', ...setFlags(file)]
+  const cache = await ExportCache.open(args, paths, run)
+  const [{ stdout, problem }, doubt]: [{ stdout: string; problem?: string }, Doubt] =
+    cache.stdout !== undefined
+      ? [{ stdout: cache.stdout }, {}]
+      : await Promise.all([
+          runUv(args, run),
+          // Any Python of the range can check the lock, and this machine may lack that of `.python-version`.
+          checkLock('uv.lock', python === undefined ? [] : [`--python=${python}`], run)
+        ])
   if (problem !== undefined) return { ...file, ...doubt }
+  if (doubt.changes === undefined) await cache.keep(stdout)
   const read = Map.groupBy(file.packages, ({ name }) => name)
   const exported = packagesOfPylock(stdout, NO_SETS).packages.map((each) => ({
     ...each,
@@ -70,7 +84,7 @@ export async function withUvVersions(file: ProjectFile, settings: readonly strin
 }
 
 /** Without the network and the user's cache, uv gets no backend with which it would build in the project. */
-async function checkLock(name: string, flags: string[], run: UvRun): Promise<Pick<ProjectFile, 'changes' | 'isStale'>> {
+async function checkLock(name: string, flags: string[], run: UvRun): Promise<Doubt> {
   const { stderr, problem } = await runUv(['lock', '--check', '--offline', '--no-cache', '--verbose', ...flags], run)
   if (problem === undefined) return {}
   const reason = STALE.exec(stderr)?.[1]

@@ -1,6 +1,5 @@
 /** Runs uv on the requester's machine: the pinned one if this machine is set up as a provider, or else the user's. */
 import { delimiter, join } from 'node:path'
-import { execa } from 'execa'
 import { findEnvironment } from '../../environment.ts'
 import { reasonOf, whyNoUv } from '../../packages/uv.ts'
 
@@ -18,6 +17,7 @@ export async function runUv(
   args: readonly string[],
   { env, ...options }: UvRun
 ): Promise<{ stdout: string; stderr: string; problem?: string }> {
+  const { execa } = await import('execa')
   const managed = await findEnvironment()
   const bin = managed === undefined || whyNoUv(managed) !== undefined ? undefined : join(managed.path, 'bin')
   const run = async (...path: Array<string | undefined>) =>
