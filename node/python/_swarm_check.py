@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator
@@ -37,6 +38,13 @@ class Demand:
         return canonicalize_name(self.requirement.name)
 
 
+def header(package: Distribution, name: str) -> str:
+    """Parsing all of a package's metadata, which includes its README, would take half of the check's time."""
+    head = (package.read_text("METADATA") or "").partition("\n\n")[0]
+    found = re.search(rf"^{name}: (\S+)$", head, re.MULTILINE)
+    return found[1] if found else package.metadata[name]
+
+
 class JobPython:
     """The interpreter that the program gets, and its packages."""
 
@@ -51,7 +59,7 @@ class JobPython:
 
     @cache  # noqa: B019
     def find(self, name: str) -> Distribution | None:
-        return next((each for each in distributions(name=name, path=self.path) if each.metadata["Name"]), None)
+        return next((each for each in distributions(name=name, path=self.path) if header(each, "Name")), None)
 
     def direct(self) -> Iterator[tuple[Distribution, str]]:
         """The packages that come from no index, with their addresses."""
@@ -158,7 +166,7 @@ class Check:
             return False
         specifier = demand.requirement.specifier
         try:
-            return not specifier or specifier.contains(package.version, prereleases=True)
+            return not specifier or specifier.contains(header(package, "Version"), prereleases=True)
         except InvalidVersion:
             return False
 
