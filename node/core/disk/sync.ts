@@ -69,7 +69,13 @@ export async function syncTree(root: string): Promise<void> {
   // As bytes, because a name need not be UTF-8.
   const folders: Buffer[] = [Buffer.from(root)]
   const files: Buffer[] = []
+  let isLarge = false
   for (const folder of folders) {
+    if (!isLarge && files.length + folders.length > MAX_SINGLE_SYNCS) {
+      isLarge = true
+      // The rest of the tree then need not be listed.
+      if (await syncFileSystem(root)) return
+    }
     const entries = await readdir(folder, { withFileTypes: true, encoding: 'buffer' }).catch(() => [])
     for (const entry of entries) {
       const path = Buffer.concat([folder, Buffer.from('/'), entry.name])
