@@ -74,6 +74,7 @@ export async function swarmInstall(
       root: '',
       workDir,
       scratchDir: join(job, 'scratch'),
+      opened: Promise.resolve(),
       async run(_, script, args) {
         const variables = {
           PATH: process.env['PATH'],

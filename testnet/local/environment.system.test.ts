@@ -162,7 +162,7 @@ open(tiny_dep.__cached__, "r+").truncate()`
   const more = file('more.txt', 'tiny_top>=1\ntiny_more\n')
   t.true((await waitMs(more)) < (await waitMs(file('unrelated.txt', 'tiny_more\n'))))
   const lines = eventsOf(await edit(more), 'environment:progress').map(({ line }) => line)
-  t.deepEqual(lines, ['reusing 2 of 3 packages', 'installing packages, 1 of 1', 'byte-compiling 1 package'])
+  t.deepEqual(lines, ['reusing 2 of 3 packages', 'installing packages, 1 of 1'])
 })
 
 it(`${NEEDS} each member builds a package that would hold back an indirect dependency, and caches only the wheels`, async (t) => {

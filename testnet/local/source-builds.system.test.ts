@@ -24,10 +24,22 @@ function writeCounted(dir: string, name: string, needs: string[] = []): void {
 
 test.before(async () => {
   if (NEEDS.includes(':')) return
-  const index = makeIndex(join(folder, 'wheels'), [{ name: 'plain', version: '1', text: '' }])
+  const index = makeIndex(join(folder, 'wheels'), [
+    { name: 'plain', version: '1', text: '' },
+    { name: 'prebuilt', version: '1.0', text: '' }
+  ])
   writeCounted(join(folder, 'indexed-1.0'), 'indexed')
   writeFileSync(join(folder, 'indexed-1.0/PKG-INFO'), 'Metadata-Version: 2.2\nName: indexed\nVersion: 1.0\n')
   execFileSync('tar', ['-czf', sdist, 'indexed-1.0'], { cwd: folder })
+  for (const name of ['prebuilt', 'broken']) {
+    writeCounted(join(folder, `${name}-1.0`), name)
+    appendFileSync(
+      join(folder, `${name}-1.0/backend.py`),
+      'def build_wheel(*_, **__): raise SystemExit("no compiler")\n'
+    )
+    writeFileSync(join(folder, `${name}-1.0/PKG-INFO`), `Metadata-Version: 2.2\nName: ${name}\nVersion: 1.0\n`)
+    execFileSync('tar', ['-czf', `wheels/${name}-1.0.tar.gz`, `${name}-1.0`], { cwd: folder })
+  }
   const env = { ...index, SWARM_ENVIRONMENTS_DIR: join(folder, 'environments') }
   stage = await Stage.up({ providers: 1, requesters: 2, seed: 43, env: () => env })
 })
@@ -85,4 +97,56 @@ it(`${NEEDS} a file with hashes reuses its build too, except with --forget`, asy
   t.is(await builds(dir), 'indexed')
   t.is(await builds(dir), 'none')
   t.is(await builds(dir, ['--forget']), 'indexed')
+})
+
+/** A project with a `pylock.toml`, which has only source distributions of these packages. */
+function lockedProject(sources: string[], imports: string): string {
+  const entry = (name: string, version: string, file: string): string => {
+    const sha256 = hash('sha256', readFileSync(join(folder, 'wheels', file)))
+    const place = `{ url = "http://127.0.0.1/${file}", hashes = { sha256 = "${sha256}" } }`
+    const files = file.endsWith('.whl') ? `wheels = [${place}]` : `sdist = ${place}`
+    return `[[packages]]\nname = "${name}"\nversion = "${version}"\nindex = "https://pypi.org/simple"\n${files}\n`
+  }
+  const entries = [
+    entry('plain', '1', 'plain-1-py3-none-any.whl'),
+    ...sources.map((name) => entry(name, '1.0', `${name}-1.0.tar.gz`))
+  ]
+  const dir = project('', imports)
+  writeFileSync(join(dir, 'pylock.toml'), `lock-version = "1.0"\ncreated-by = "test"\n${entries.join('')}`)
+  return dir
+}
+
+async function runLocked(dir: string, requester = stage.requester) {
+  const provider = stage.providers[0]!
+  const before = stage.history(provider).length
+  const flags = ['--cpus', '1', '--memory', '1GB', '--wait', '1m', '-C', dir, '--output', stage.output()]
+  const { code, stdout, stderr } = await stage.swarm(requester, 'run', ...flags, '--', 'python', 'main.py')
+  const events = stage.history(provider).slice(before)
+  const steps = events.flatMap(
+    ({ event }) => /^environment:(resolving|failed|building|cache-failed)$/.exec(event)?.[1] ?? []
+  )
+  return { code, said: stdout + stderr, built: /builds: (.*)/.exec(stdout)?.[1], steps }
+}
+
+it(`${NEEDS} the scripts of a locked project share its packages and builds, and the provider's wheels count`, async (t) => {
+  const sources = ['indexed', 'prebuilt']
+  t.like(await runLocked(lockedProject(sources, 'indexed, prebuilt')), {
+    built: 'indexed',
+    steps: ['resolving', 'building']
+  })
+  const other = lockedProject(sources, 'indexed, plain')
+  const second = await runLocked(other)
+  t.deepEqual([second.built, second.steps], ['none', []])
+  const stranger = await runLocked(other, stage.requesters[1])
+  t.deepEqual([stranger.built, stranger.steps], ['indexed', []])
+})
+
+it(`${NEEDS} a locked package that cannot be built fails only the scripts that need it`, async (t) => {
+  const sources = ['indexed', 'broken']
+  const without = await runLocked(lockedProject(sources, 'indexed, plain'))
+  t.is(without.code, 0, without.said)
+  t.regex(without.said, /no broken/)
+  const needing = await runLocked(lockedProject(sources, 'broken'))
+  t.not(needing.code, 0)
+  t.regex(needing.said, /broken[^]*no compiler/)
 })

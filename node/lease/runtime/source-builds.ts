@@ -35,6 +35,7 @@ export class LeaseSourceBuilds {
       // On disk, since /tmp is a small part of the job's memory.
       scratchDir: `${root}${Inside.ray}/.swarm-builds`,
       cache,
+      opened: this.#opened.promise,
       run: async (doing, script, args) => {
         await this.#opened.promise
         const argv = ['/bin/sh', '-c', script, `${root}${Inside.runtime}/bin/python`, ...args]

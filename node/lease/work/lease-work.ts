@@ -204,6 +204,7 @@ export class LeaseWork {
     const { project, setup, check } = this.parts
     await project.report()
     await (setup.isWanted ? check.announce() : check.report())
+    this.parts.environment.compileBytecode()
     const outcome = await this.parts.program.run(effect, async (logFile) => await setup.run(logFile))
     await this.parts.saving.programEnded(outcome, this.parts.program.hasHandledStop)
     this.parts.jobApi.flush()

@@ -2,10 +2,12 @@
  * A project whose `uv.lock` has about 100 packages, one of them without a wheel, from this machine's package index. Times
  * run from the typed command to the program's first line. `lock_first_over_uv`: the first `swarm run` on a new provider,
  * divided by `uv run` without a cache. `lock_imported_over_uv`: the same until the program's imports are done, which
- * counts the bytecode that uv leaves to them. `lock_repeat_more_s`: a repeated job, less a job without packages.
+ * counts the bytecode that uv leaves to them. `lock_repeat_more_s`: a repeated job once the provider has compiled
+ * its own, less a job without packages.
  */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { execa } from 'execa'
 import { pipSettings } from '../../../node/lease/environment/packages/pip-settings.ts'
 import { uvEnvironment } from '../../../node/lease/environment/packages/uv.ts'
@@ -27,9 +29,9 @@ type Variables = Record<string, string>
 
 export const bench: Bench = {
   figures: [
-    { name: 'lock_first_over_uv', unit: 'ratio', goal: 2, better: 'less' },
-    { name: 'lock_imported_over_uv', unit: 'ratio', better: 'less' },
-    { name: 'lock_repeat_more_s', unit: 's', goal: 1, better: 'less' }
+    { name: 'lock_first_over_uv', unit: 'ratio', goal: 3, better: 'less' },
+    { name: 'lock_imported_over_uv', unit: 'ratio', goal: 2, better: 'less' },
+    { name: 'lock_repeat_more_s', unit: 's', goal: 0.3, better: 'less' }
   ],
   missing: missingForBuilds,
   run: async (report) => {
@@ -59,6 +61,7 @@ export const bench: Bench = {
         first.push(cold.startedS / local.startedS)
         imported.push(cold.importedS / local.importedS)
         report(`round ${round} of ${ROUNDS}: first job ${shown(cold)}, uv ${shown(local)}`)
+        await compiled(dataDir)
         for (let pair = 0; pair < PAIRS; pair++) {
           const [warm, without] = [await job(project), await job(plain)]
           repeated.push(warm.startedS - without.startedS)
@@ -71,6 +74,12 @@ export const bench: Bench = {
     }
     return { lock_first_over_uv: first, lock_imported_over_uv: imported, lock_repeat_more_s: repeated }
   }
+}
+
+async function compiled(dataDir: string): Promise<void> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS)
+  while (!/"environment:(not-)?compiled"/.test(readFileSync(join(dataDir, 'events.ndjson'), 'utf8')))
+    await delay(500, undefined, { signal })
 }
 
 function pyproject(python: string): string {

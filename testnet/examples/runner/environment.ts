@@ -89,6 +89,8 @@ async function buildAlone(
     const lock = await environments.layers.locks.find({ digest, text }, log, signal)
     for (const other of new Set(others)) await environments.layers.locks.remember(digestOfText(other), lock, true)
     const want = { lock, requirements: digest, text, lease: OWNER, isForeign: false }
+    await (await environments.layers.use(want, log, signal)).release()
+    await environments.layers.compile(lock, log)
     const used = await environments.layers.use(want, log, signal)
     await used.release()
     return used.path ?? ''

@@ -1,6 +1,7 @@
 /** Deletes the environments of a lock for all Python versions. `layer-index.ts` describes the files. */
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
@@ -10,6 +11,7 @@ import { type KnownLock, LayerIndex } from './layer-index.ts'
 import { DIGEST_PATTERN } from '../../../../protocol/messages/shape.ts'
 
 const LOCK_WAIT_MS = 60_000
+const POLL_MS = 100
 
 async function namesIn(dir: string): Promise<string[]> {
   return (await readdir(dir).catch(unlessMissing)) ?? []
@@ -66,7 +68,17 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
     )
     return true
   }
-  return await withFileLock(join(dir, '.lock'), erase, () => {}, AbortSignal.timeout(LOCK_WAIT_MS))
+  const isErased = await withFileLock(join(dir, '.lock'), erase, () => {}, AbortSignal.timeout(LOCK_WAIT_MS))
+  return isErased && (await compilerEnds(dir, lock))
+}
+
+/** A compiler notices that its environment is gone, and then deletes its own files. */
+async function compilerEnds(dir: string, lock: Digest): Promise<boolean> {
+  for (let waitedMs = 0; waitedMs < LOCK_WAIT_MS; waitedMs += POLL_MS) {
+    if (!(await namesIn(dir)).some((name) => name.startsWith('.compiling-') && name.includes(lock))) return true
+    await delay(POLL_MS)
+  }
+  return false
 }
 
 async function eraseWheels(index: LayerIndex, lock: Digest): Promise<void> {

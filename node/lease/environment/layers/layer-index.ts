@@ -6,17 +6,19 @@
  *     <digest of lock>-<tag>/                    an environment; see `layerTag` for the tag
  *     <digest of lock>-<tag>.json                exists once it is complete; its modification time is that of the last
  *     use
+ *     <digest of lock>-uncompiled-<tag>[.json]   the same, until all of its packages have bytecode; see `Bytecode`
  *     locks/<digest of lock>                     the lock from which it was built
  *     requirements/<id>-<tag>.json               the lock of a requirements file; see `packagesId` for the id
  *     packages/<key>/                            a package whose files environments share; see `PackageStore`
  *     uses/<environment>~<pid>~<lease>           a lease uses the environment; a build lists its packages in it
  *     .queued-<pid>-…, .building-<pid>-…         a run of pip that waits or is under way; see `BuildQueue`
+ *     .compiling-<pid>-<environment>             its bytecode is being compiled, or it is being deleted after that
  */
 import { readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
-import { isAlive, isMakerAlive } from '../../../core/disk/file-lock.ts'
+import { isAlive, isMakerAlive, withFileLock } from '../../../core/disk/file-lock.ts'
 import { unlessMissing } from '../../../core/disk/missing.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { readJson } from '../../../core/text/json.ts'
@@ -53,6 +55,8 @@ export interface KnownLock {
   architectures?: readonly string[]
   /** How it differs from the file, where that only has wishes, for people. */
   changes?: readonly string[]
+  /** The source packages of an exact lock, as `splitLock` gives them. */
+  builds?: readonly string[]
   /** When it was found, wall clock in ms. */
   at: number
 }
@@ -74,7 +78,7 @@ export class LayerIndex {
     for (const name of await readdir(join(this.dir, 'uses')))
       if (USE_MARK.test(name)) await removeAbandoned(join(this.dir, 'uses', name), Number(name.split('~')[1]))
     for (const name of await readdir(this.dir)) {
-      const pid = /^\.(?:building|removing|queued)-(\d+)-/.exec(name)?.[1]
+      const pid = /^\.(?:building|compiling|removing|queued)-(\d+)-/.exec(name)?.[1]
       if (pid !== undefined) await removeAbandoned(join(this.dir, name), Number(pid))
     }
   }
@@ -82,6 +86,21 @@ export class LayerIndex {
   /** The name of a lock's environment. */
   keyOf(lock: Digest): string {
     return `${lock}-${this.#tag}`
+  }
+
+  /** The name of the environment that serves until a lock's packages have bytecode. */
+  uncompiledKeyOf(lock: Digest): string {
+    return `${lock}-uncompiled-${this.#tag}`
+  }
+
+  /** The names that a lock's environment can have, the better one first. */
+  keysOf(lock: Digest): string[] {
+    return [this.keyOf(lock), this.uncompiledKeyOf(lock)]
+  }
+
+  /** Describes the best complete environment of a lock. */
+  async stampOf(lock: Digest): Promise<LayerStamp | undefined> {
+    return (await this.stamp(this.keyOf(lock))) ?? (await this.stamp(this.uncompiledKeyOf(lock)))
   }
 
   path(key: string): string {
@@ -125,6 +144,12 @@ export class LayerIndex {
     await this.#discard(this.path(key), () => {})
   }
 
+  /** Like `remove`, but leaves it to the caller to delete the files at `target`. */
+  async moveAway(key: string, target: string): Promise<void> {
+    await rm(this.#stampFile(key), { force: true })
+    await rename(this.path(key), target).catch(unlessMissing)
+  }
+
   async removePackage(key: string): Promise<void> {
     await this.#discard(this.packagePath(key), unlessMissing)
   }
@@ -146,6 +171,11 @@ export class LayerIndex {
       ...packages.flatMap((key) => (kept.has(key) || !PACKAGE_KEY.test(key) ? [] : this.packagePath(key))),
       ...unstamped.flatMap((key) => (kept.has(key) ? [] : this.path(key)))
     ]
+  }
+
+  /** Runs `work` while no other process marks or removes environments. */
+  async exclusively<T>(work: () => Promise<T>): Promise<T> {
+    return await withFileLock(join(this.dir, '.lock'), work, () => {})
   }
 
   /** Removes the orphans. No other process may mark environments meanwhile. */

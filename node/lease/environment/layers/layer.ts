@@ -51,8 +51,8 @@ export interface LayerBuild extends WheelWant {
   requirements: readonly Requirement[]
   base: Base
   packages: PackageStore
-  /** It has to be on the file system of `folder`, which must not exist. */
-  target: string
+  /** Its place, on the file system of `folder`, which must not exist. */
+  target: (packages: readonly StoredPackage[]) => string
   /** Whether the lock came from another provider, whose index may have more packages. */
   isForeign: boolean
 }
@@ -70,7 +70,7 @@ type Draft = BuiltLayer & { prefix: string }
 
 /** Builds an environment and moves it to `target`. @throws LayerError */
 export async function buildLayer(host: PipHost, build: LayerBuild): Promise<BuiltLayer> {
-  const { folder, target, maxBytes } = build
+  const { folder, maxBytes } = build
   const entries = await entriesForPython(build.lock, host.environment)
   const lock = entries.filter((entry) => !isInBase(entry, build.base))
   return await withFolder(folder, async () => {
@@ -84,6 +84,7 @@ export async function buildLayer(host: PipHost, build: LayerBuild): Promise<Buil
       await watching
     }
     if (draft.sizeBytes > maxBytes) throw tooLarge(draft.sizeBytes, maxBytes)
+    const target = build.target(draft.packages)
     await chmod(draft.prefix, 0o755)
     await rm(target, { recursive: true, force: true })
     await moveIntoPlace(draft.prefix, target)

@@ -12,6 +12,7 @@ import { MAX_SKETCH_CHARS, type ReusableEnvironment } from '../../../../protocol
 import { given } from '../../../core/given.ts'
 import type { IndexAccess } from '../package-index/route.ts'
 import { BuildQueue } from './build-queue.ts'
+import { Bytecode } from './bytecode.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { withIndexes } from '../packages/indexes.ts'
@@ -20,7 +21,7 @@ import { LayerIndex } from './layer-index.ts'
 import { digestOfText, layersFolder, layerTag } from '../layer-names.ts'
 import { estimate, toRemove, usedBytes } from './layer-policy.ts'
 import { PackageLocks, type PackageLocksOptions } from './package-locks.ts'
-import { PackageStore } from './package-store.ts'
+import { PackageStore, type StoredPackage } from './package-store.ts'
 import type { PipHost } from '../packages/pip.ts'
 import { parseLock, parseRequirements } from '../packages/requirements.ts'
 import { replacedPaths } from './replaced.ts'
@@ -75,6 +76,7 @@ export class Layers {
   readonly #building: SharedWork<void>
   readonly #queue: BuildQueue
   readonly #timer: StepTimer
+  readonly #bytecode: Bytecode
   #base: Promise<Base> | undefined
   #useCount = 0
 
@@ -91,6 +93,8 @@ export class Layers {
     this.#queue = new BuildQueue(dir, 'build')
     const stopping = this.#stopping.signal
     this.locks = new PackageLocks({ ...options, index, timer, base: () => this.#readBase(), lingerMs, stopping })
+    const evict = async (kept: string, emit: EmitStep): Promise<void> => await this.#evict(kept, emit)
+    this.#bytecode = new Bytecode({ ...options, index, builds: this.#queue, evict, stopping })
   }
 
   async open(): Promise<void> {
@@ -101,7 +105,7 @@ export class Layers {
   /** Ends all builds. */
   async close(): Promise<void> {
     this.#stopping.abort(new Error('this node is stopping'))
-    await Promise.all([this.#building.settle(), this.locks.settle()])
+    await Promise.all([this.#building.settle(), this.locks.settle(), this.#bytecode.settle()])
   }
 
   /** What a job with these indexes may download through the job API. */
@@ -114,7 +118,9 @@ export class Layers {
     const all = [this.locks.fresh(), this.#index.stamps(), this.#queue.length()] as const
     const [locks, stamps, ahead] = await Promise.all(all)
     const complete = new Set(stamps.map(({ key }) => key))
-    const built = locks.filter(({ lock }) => lock === EMPTY_LOCK || complete.has(this.#index.keyOf(lock)))
+    const built = locks.filter(
+      ({ lock }) => lock === EMPTY_LOCK || this.#index.keysOf(lock).some((key) => complete.has(key))
+    )
     const environments = [...new Set(built.map(({ requirements }) => requirements))].slice(0, MAX_LISTED)
     const buildMs = estimate(stamps.filter(({ key }) => !isSetupKey(key)))
     const { givenUpMs } = this.#timer
@@ -130,7 +136,7 @@ export class Layers {
     const usualMs = estimate(stamps) ?? 0
     const python = this.#options.environment.pythonMinor
     return stamps
-      .filter(({ key, lock, sketch }) => sketch !== undefined && key === this.#index.keyOf(lock))
+      .filter(({ key, lock, sketch }) => sketch !== undefined && this.#index.keysOf(lock).includes(key))
       .sort((a, b) => b.usedAt - a.usedAt)
       .slice(0, MAX_LISTED)
       .map(({ sketch = '', buildMs }) => ({ python, sketch, savedMs: Math.min(buildMs, usualMs) }))
@@ -145,17 +151,18 @@ export class Layers {
     if (want.isForeign) await this.locks.remember(want.requirements, want.lock, false)
     if (want.lock === '')
       return { path: undefined, wasBuilt: true, replacesRayPackages: false, release: async () => {} }
-    const key = this.#index.keyOf(digestOfText(want.lock))
+    const lock = digestOfText(want.lock)
     const name = `${want.lease}-${this.#useCount++}`
-    const mark = await this.#exclusively(async () => await this.#index.markUse(key, name))
-    const release = async (): Promise<void> => await this.#index.unmark(mark)
+    const marks = await this.#mark(lock, name)
+    const release = async (): Promise<void> => await this.#unmark(marks)
     try {
-      const wasBuilt = (await this.#index.stamp(key)) !== undefined
+      const wasBuilt = (await this.#index.stampOf(lock)) !== undefined
       const build = (ended: AbortSignal): Promise<void> =>
-        this.#timer.run('build', emit, ended, async () => await this.#buildInTurn(key, want, emit, ended))
-      if (!wasBuilt) await this.#building.join(key, build, signal)
+        this.#timer.run('build', emit, ended, async () => await this.#buildInTurn(lock, want, emit, ended))
+      if (!wasBuilt) await this.#building.join(lock, build, signal)
+      const { key = this.#index.keyOf(lock), replacesRayPackages = false } = (await this.#index.stampOf(lock)) ?? {}
+      await this.#unmark(marks.filter((_, at) => this.#index.keysOf(lock)[at] !== key))
       await this.#index.touch(key)
-      const { replacesRayPackages = false } = (await this.#index.stamp(key)) ?? {}
       const path = this.#index.path(key)
       const replaced = await replacedPaths(this.#options.environment, path)
       return { path, replaced, wasBuilt, replacesRayPackages, release }
@@ -165,12 +172,32 @@ export class Layers {
     }
   }
 
+  /**
+   * Gives the environment of a lock its bytecode, for the jobs after this one. Call it once the program has started, and
+   * again after `release`, so that the environment without bytecode can go. Nobody has to wait for it, and it never
+   * rejects.
+   */
+  async compile(lock: string, emit: EmitStep): Promise<void> {
+    await this.#bytecode.finish(digestOfText(lock), emit)
+  }
+
+  /** Keeps both environments of a lock, and these packages. */
+  async #mark(lock: Digest, name: string, packages: readonly string[] = []): Promise<string[]> {
+    const markUse = async (key: string): Promise<string> => await this.#index.markUse(key, name, packages)
+    return await this.#index.exclusively(async () => await Promise.all(this.#index.keysOf(lock).map(markUse)))
+  }
+
+  async #unmark(marks: readonly string[]): Promise<void> {
+    for (const mark of marks) await this.#index.unmark(mark)
+  }
+
   /** Builds an environment when it is its turn. If another process builds the same one, waits for that. */
-  async #buildInTurn(key: string, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
+  async #buildInTurn(lock: Digest, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
+    const key = this.#index.keyOf(lock)
     const signal = AbortSignal.any([this.#stopping.signal, ended])
     const onWait = (reason: string): void => emit('environment:waiting', { reason })
     const build = async (): Promise<void> => {
-      if ((await this.#index.stamp(key)) === undefined) await this.#build(key, want, emit, signal)
+      if ((await this.#index.stampOf(lock)) === undefined) await this.#build(lock, want, emit, signal)
     }
     const inTurn = async (): Promise<void> => {
       const running = this.#queue.run(key, build, signal, () => onWait('queued behind other builds'))
@@ -182,21 +209,25 @@ export class Layers {
     this.#timer.reset()
   }
 
-  async #build(key: string, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
+  async #build(digest: Digest, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
     const { wallMs, maxBytes } = this.#options
     const lock = parseLock(want.lock)
     const base = await this.#readBase()
     const startedAt = wallMs()
-    emit('environment:building', { packages: lock.length, lock: digestOfText(want.lock) })
+    emit('environment:building', { packages: lock.length, lock: digest })
     const host = withIndexes(this.#options, want.indexes ?? {}, this.#options.indexes ?? [])
     const signal = AbortSignal.any([ended, AbortSignal.timeout(BUILD_TIMEOUT_MS)])
     const store = new PackageStore(this.#index, host.environment.python, want.indexes ?? {}, signal)
+    const keyOf = (packages: readonly StoredPackage[]): string =>
+      packages.some(({ lacksBytecode }) => lacksBytecode)
+        ? this.#index.uncompiledKeyOf(digest)
+        : this.#index.keyOf(digest)
     const build = {
       lock,
       requirements: want.text === '' ? [] : parseRequirements(want.text),
       base,
-      folder: join(this.#index.dir, `.building-${process.pid}-${key}`),
-      target: this.#index.path(key),
+      folder: join(this.#index.dir, `.building-${process.pid}-${this.#index.keyOf(digest)}`),
+      target: (packages: readonly StoredPackage[]) => this.#index.path(keyOf(packages)),
       maxBytes,
       store: this.wheels,
       packages: store,
@@ -206,15 +237,16 @@ export class Layers {
       onProgress: (line: string) => emit('environment:progress', { line })
     }
     const keys = lock.map((entry) => store.keyOf(entry))
-    const mark = await this.#exclusively(async () => await this.#index.markUse(key, 'build', keys))
+    const marks = await this.#mark(digest, 'build', keys)
     try {
       const { sizeBytes, savedMs, ...built } = await buildLayer(host, build)
+      const key = keyOf(built.packages)
       const ms = Math.max(0, wallMs() - startedAt)
       const packages = Object.fromEntries(built.packages.map((each) => [each.key, each.sizeBytes]))
       const replacesRayPackages = lock.some((entry) => base.has(entry.name) && !isInBase(entry, base))
       const stamp = {
         key,
-        lock: digestOfText(want.lock),
+        lock: digest,
         sizeBytes,
         packages,
         buildMs: ms + savedMs,
@@ -225,7 +257,7 @@ export class Layers {
       emit('environment:built', { sizeBytes, ms })
       await this.#evict(key, emit)
     } finally {
-      await this.#index.unmark(mark)
+      await this.#unmark(marks)
       await this.#sweep()
       // A build that fails leaves its wheels for the next attempt. Without a limit, such builds would fill the disk.
       await this.wheels.prune(maxBytes)
@@ -233,13 +265,13 @@ export class Layers {
   }
 
   async #sweep(): Promise<void> {
-    if ((await this.#index.orphans()).length > 0) await this.#exclusively(async () => await this.#index.sweep())
+    if ((await this.#index.orphans()).length > 0) await this.#index.exclusively(async () => await this.#index.sweep())
   }
 
   /** Removes the least recently used environments until all fit. Those in use stay, and so does the one that was just built. */
   async #evict(built: string, emit: EmitStep): Promise<void> {
     const { maxBytes } = this.#options
-    await this.#exclusively(async () => {
+    await this.#index.exclusively(async () => {
       const [stamps, inUse] = await Promise.all([this.#index.stamps(), this.#index.inUse()])
       const evicted = toRemove(stamps, maxBytes, new Set([...inUse, built]))
       for (const { key, sizeBytes } of evicted) {
@@ -248,11 +280,6 @@ export class Layers {
       }
       await this.wheels.prune(maxBytes - usedBytes(stamps.filter((stamp) => !evicted.includes(stamp))))
     })
-  }
-
-  /** Runs `work` while no other process marks or removes environments. */
-  async #exclusively<T>(work: () => Promise<T>): Promise<T> {
-    return await withFileLock(join(this.#index.dir, '.lock'), work, () => {})
   }
 
   #readBase(): Promise<Base> {

@@ -10,18 +10,19 @@ import { type Base, checkRay } from '../packages/base.ts'
 import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { declaredRay } from '../packages/ray/declared-ray.ts'
+import { isExactLock, isLineOf, withoutWheels } from '../packages/exact-lock.ts'
 import { withIndexes } from '../packages/indexes.ts'
 import type { KnownLock, LayerIndex } from './layer-index.ts'
-import { digestOfText, readPackagesId } from '../layer-names.ts'
+import { digestOfText, packagesId, readPackagesId } from '../layer-names.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
 import { raylessImports } from '../packages/ray/ray-use.ts'
 import { formatLock, type LockEntry, parseLock, parseRequirements, pinnedLock } from '../packages/requirements.ts'
 import { NO_WHEEL, type RayOptions, resolve } from '../packages/resolve.ts'
 import { unlessSilent } from '../packages/silent-index.ts'
-import type { Resolution, SourceBuilder } from '../packages/source-builder.ts'
+import { joinLock, type Resolution, type SourceBuilder, splitLock } from '../packages/source-builder.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import type { EmitStep, StepTimer } from '../step-timer.ts'
-import { wishIn } from '../packages/wish-format.ts'
+import { projectDigest, wishIn } from '../packages/wish-format.ts'
 
 const FRESH_MS = 24 * 3_600_000
 /** How many requirements files are remembered. */
@@ -45,7 +46,7 @@ export interface PackageLocksOptions extends PipHost {
 }
 
 /** The requirements file of a job. */
-interface RequirementsFile {
+export interface RequirementsFile {
   /** Its digest, or what `packagesId` makes of it. So it is with all digests of files below. */
   digest: string
   text: string
@@ -53,13 +54,15 @@ interface RequirementsFile {
   indexes?: IndexNeeds
   /** The architectures of the job's members, as Node calls them. Default: this host's own. */
   architectures?: readonly string[]
+  /** Set if it is an exact lock whose packages without wheels the job builds. */
+  isExact?: true
 }
 
 /** The locks that this host knows. */
 export class PackageLocks {
   readonly #options: PackageLocksOptions
   readonly #queue: BuildQueue
-  readonly #resolving: SharedWork<string>
+  readonly #resolving: SharedWork<Resolution>
 
   constructor(options: PackageLocksOptions) {
     this.#options = options
@@ -88,11 +91,7 @@ export class PackageLocks {
     const { digest, architectures = [] } = file
     const recent = await this.recent(digest, architectures)
     if (recent !== undefined) return recent
-    const start = async (ended: AbortSignal): Promise<string> => {
-      const work = async (): Promise<string> => await this.#resolve(file, emit, ended)
-      return await this.#options.timer.run('resolve', emit, ended, work)
-    }
-    return await this.#resolving.join([digest, ...othersOf(architectures)].join('-'), start, signal)
+    return (await this.#resolveOnce(file, emit, signal)).lock
   }
 
   /** Like `find`, but turns to source packages where wheels are not enough. */
@@ -107,7 +106,8 @@ export class PackageLocks {
     const supplied = wishIn(file.text)?.supplied
     if (supplied === undefined || (isMixed && !supplied.some(({ isNeeded }) => isNeeded))) {
       try {
-        const found = { lock: await this.find(file, emit, signal), changes: await this.changes(file.digest) }
+        const exact = isMixed ? undefined : await this.#findExact(file, emit, signal)
+        const found = exact ?? { lock: await this.find(file, emit, signal), changes: await this.changes(file.digest) }
         if (isMixed || !found.changes.some((change) => change.endsWith(NO_WHEEL))) return found
       } catch (error) {
         if (!(error instanceof LayerError) || error.code !== LayerErrorCode.sourceOnly) throw error
@@ -212,11 +212,46 @@ export class PackageLocks {
     if (await this.#isBuilt(lock)) onChange()
   }
 
+  /**
+   * The lock of a file that lists all of its packages. Nothing is resolved: the index is only asked for their files,
+   * once for all scripts of the project. No code of the job has a say, so all requesters share the answer.
+   * @returns undefined for other files, and for one that `find` knows
+   */
+  async #findExact(file: RequirementsFile, emit: EmitStep, signal: AbortSignal): Promise<Resolution | undefined> {
+    const { index, wallMs } = this.#options
+    const { digest, text } = file
+    const { ray } = readPackagesId(digest)
+    if (!isExactLock(text, ray) || (await this.recent(digest)) !== undefined) return undefined
+    const project = packagesId(projectDigest(text), ray)
+    const known = await index.known(project)
+    const lock = known !== undefined && this.#isFresh(known.at) ? await index.lockText(known.lock) : undefined
+    if (lock !== undefined) {
+      const builds = known?.builds ?? []
+      await this.remember(digest, lock, builds.length === 0)
+      return { lock: joinLock(lock, builds), changes: [], ...(builds.length > 0 && { isUntried: true }) }
+    }
+    const found = await this.#resolveOnce({ ...file, isExact: true }, emit, signal)
+    const { lock: wheels, builds } = splitLock(found.lock)
+    // What may be left out depends on the script.
+    if (found.changes.length === 0)
+      await index.remember(project, { lock: digestOfText(wheels), resolved: true, builds, at: wallMs() }, wheels)
+    return { ...found, ...(builds.length > 0 && { isUntried: true }) }
+  }
+
+  async #resolveOnce(file: RequirementsFile, emit: EmitStep, signal: AbortSignal): Promise<Resolution> {
+    const { digest, architectures = [], isExact } = file
+    const start = async (ended: AbortSignal): Promise<Resolution> => {
+      const work = async (): Promise<Resolution> => await this.#resolve(file, emit, ended)
+      return await this.#options.timer.run('resolve', emit, ended, work)
+    }
+    return await this.#resolving.join([digest, isExact, ...othersOf(architectures)].join('-'), start, signal)
+  }
+
   async #resolve(
-    { digest, text: asked, indexes = {}, architectures = [] }: RequirementsFile,
+    { digest, text: asked, indexes = {}, architectures = [], isExact }: RequirementsFile,
     emit: EmitStep,
     ended: AbortSignal
-  ): Promise<string> {
+  ): Promise<Resolution> {
     const { index, base, wallMs, onChange, stopping } = this.#options
     const startedAt = wallMs()
     const requirements = parseRequirements(asked)
@@ -239,20 +274,25 @@ export class PackageLocks {
       onChanged,
       ...rayOptions({ digest, text: asked })
     }
+    let sources: LockEntry[] = []
     const work = async (): Promise<LockEntry[]> =>
       await withFolder(folder, async () => {
         const { env } = await host.settings()
-        const ask = async (heard: AbortSignal): Promise<LockEntry[]> =>
-          await resolve(host, requirements, installed, { ...run, signal: heard })
+        const ask = async (heard: AbortSignal): Promise<LockEntry[]> => {
+          if (isExact === true) sources = await withoutWheels(host, asked, { folder, signal: heard })
+          const wheels = requirements.filter((line) => !sources.some((each) => isLineOf(each, line)))
+          return await resolve(host, wheels, installed, { ...run, signal: heard })
+        }
         return await unlessSilent(env, signal, ask)
       })
     const reason = "queued behind other jobs' requirements"
     const lock = await this.#queue.run(digest, work, signal, () => emit('environment:waiting', { reason }))
     const text = formatLock(lock)
-    await this.remember(digest, text, true, others, changes)
+    // Without its source packages, the lock is no resolution of the file.
+    await this.remember(digest, text, sources.length === 0, others, changes)
     emit('environment:resolved', { packages: lock.length, lock: digestOfText(text), ms: wallMs() - startedAt })
     if (text === '') onChange()
-    return text
+    return { lock: joinLock(text, formatLock(sources).match(/.+/g) ?? []), changes }
   }
 
   #mirrors(indexes: IndexNeeds): Map<string, string> {
@@ -260,8 +300,7 @@ export class PackageLocks {
   }
 
   async #isBuilt(lock: Digest): Promise<boolean> {
-    const { index } = this.#options
-    return (await index.stamp(index.keyOf(lock))) !== undefined
+    return (await this.#options.index.stampOf(lock)) !== undefined
   }
 
   #isFresh(at: number): boolean {

@@ -1,6 +1,7 @@
 /** Environments that share packages equal those that pip installs afresh, and `du` agrees with their accounts. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { watch } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -51,17 +52,27 @@ async function host(t: ExecutionContext, wheels: Wheels, maxBytes = 100 * MIB) {
     settings: async () => ({ env, readOnly: [links] })
   })
   await layers.open()
-  const build = async (...lines: string[]) => {
+  const use = async (...lines: string[]) => {
     const text = lines.join('\n')
     const digest = digestOfText(text)
     const lock = await layers.locks.find({ digest, text }, () => {}, never)
     const want = { lock, text, requirements: digest, lease: 'l', isForeign: false }
     const { path = '', release } = await layers.use(want, () => {}, never)
-    await release()
-    return { path, lock, site: join(path, sitePackages(environment!)) }
+    return { path, lock, release, site: join(path, sitePackages(environment!)) }
+  }
+  /** The environment that a second job gets. */
+  const build = async (...lines: string[]) => {
+    const first = await use(...lines)
+    await first.release()
+    await layers.compile(first.lock, (event, fields) =>
+      t.not(event, 'environment:not-compiled', JSON.stringify(fields))
+    )
+    const second = await use(...lines)
+    await second.release()
+    return second
   }
   const copiesOf = (name: string): string[] => globSync(`**/${name}`, { cwd: dir })
-  return { root, dir, env, layers, build, publish, copiesOf }
+  return { root, dir, env, layers, use, build, publish, copiesOf }
 }
 
 /** Without the content of what each installer writes in its own way. */
@@ -150,6 +161,51 @@ it(`shared files count once, and go with their last environment ${NEEDS}`, async
   await index.unmark(mark)
   await layers.open()
   t.deepEqual(copiesOf('other.txt'), [])
+})
+
+it(`bytecode comes in a second environment, and each package's is made from its own files ${NEEDS}`, async (t) => {
+  const wheels = { 'early-1': { 'same.py': 'by = "a"', 'broken.py': '{{' }, 'late-1': { 'same.py': 'by = "b"' } }
+  const { use, layers, dir } = await host(t, wheels)
+  // An import would fall back on the source.
+  const load =
+    'import glob, marshal; exec(marshal.loads(open(*glob.glob("__pycache__/same.*"), "rb").read()[16:])); print(by)'
+  const compiledBy = ({ site }: { site: string }): string =>
+    String(execFileSync(environment!.python, ['-IB', '-c', load], { cwd: site })).trim()
+  const first = await use('early', 'late')
+  const before = filesOf(first.path)
+  t.deepEqual(globSync('**/*.pyc', { cwd: first.path }), [])
+  await layers.compile(first.lock, () => {})
+  t.deepEqual(filesOf(first.path), before, 'a running job keeps its files')
+  const [second, alone] = [await use('early', 'late'), await use('early')]
+  t.deepEqual([second, alone].map(compiledBy), ['b', 'a'])
+  await first.release()
+  await layers.compile(first.lock, () => {})
+  t.deepEqual(
+    readdirSync(dir).filter((name) => name.includes('compil')),
+    []
+  )
+})
+
+it(`a deletion, and the end of the node, stop the compiler and leave none of its files ${NEEDS}`, async (t) => {
+  const slow = Object.fromEntries(
+    Array.from({ length: 200 }, (_, at) => [`slow/m${at}.py`, 'x = [1]\n'.repeat(20_000)])
+  )
+  const { use, layers, dir, copiesOf } = await host(t, { 'slow-1': slow })
+  const start = async () => {
+    const { lock, release } = await use('slow')
+    await release()
+    const changes = watch(dir, { signal: AbortSignal.timeout(60_000) })
+    const done = layers.compile(lock, () => {})
+    for await (const { filename } of changes) if (filename?.startsWith('.compiling-')) break
+    return { lock, done }
+  }
+  const erased = await start()
+  t.true(await eraseEnvironment(dir, digestOfText(erased.lock)))
+  t.deepEqual([...copiesOf('m0.*'), ...globSync('.compiling-*', { cwd: dir })], [])
+  await erased.done
+  await start()
+  await layers.close()
+  t.deepEqual([...copiesOf('*.pyc'), ...globSync('.compiling-*', { cwd: dir })], [])
 })
 
 it(`a variant of a package overwrites the plain one ${NEEDS}`, async (t) => {

@@ -1,6 +1,6 @@
 """Walks the files of installed packages for `package-store.ts`, which takes several times as long in Node.js.
 
-Usage: package_files.py seal PREFIX... | link TARGET PREFIX...
+Usage: package_files.py seal PREFIX... | link TARGET PREFIX... | merge SOURCE TARGET [SOURCE TARGET]...
 It prints JSON. It runs as the node's user after the installer has ended, and neither opens a file nor follows a link.
 """
 
@@ -73,6 +73,15 @@ def link_all(target: str, *prefixes: str) -> dict[str, object]:
     return {"counts": counts, "sizeBytes": sum(os.lstat(path).st_blocks * 512 for path in made)}
 
 
+def merge(*paths: str) -> list[int]:
+    """Links the files of each source into its own target. Returns their numbers."""
+    os.umask(0o022)
+    return [link(source, target, []) for source, target in zip(paths[::2], paths[1::2], strict=True)]
+
+
 if __name__ == "__main__":
     paths = [os.path.abspath(path) for path in sys.argv[2:]]
-    print(json.dumps([seal(path) for path in paths] if sys.argv[1] == "seal" else link_all(*paths)))
+    if sys.argv[1] == "seal":
+        print(json.dumps([seal(path) for path in paths]))
+    else:
+        print(json.dumps(merge(*paths) if sys.argv[1] == "merge" else link_all(*paths)))

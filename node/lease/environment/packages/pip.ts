@@ -42,6 +42,8 @@ export interface PipRun {
   files?: Record<string, string>
   signal: AbortSignal
   onLine?: (line: string) => void
+  /** Default: all cores. */
+  cpus?: number
 }
 
 /** The result of a run. */
@@ -59,7 +61,8 @@ export function quoted(text: string): string {
 }
 
 /** Runs uv or pip to its end. @throws LayerError failed if it ran out of memory, or the signal's reason */
-export async function runPip(host: PipHost, { folder, script, files = {}, signal, onLine }: PipRun): Promise<PipEnd> {
+export async function runPip(host: PipHost, run: PipRun): Promise<PipEnd> {
+  const { folder, script, files = {}, signal, onLine, cpus = readAllocation().cores } = run
   const { privileged, environment } = host
   const settings = await host.settings()
   signal.throwIfAborted()
@@ -72,7 +75,7 @@ export async function runPip(host: PipHost, { folder, script, files = {}, signal
     // Each run has a user of its own, who cannot write to what an earlier one left in the folder.
     const child = await privileged.build({
       name,
-      limits: { memoryMib: MEMORY_MIB, cpus: readAllocation().cores, pids: MAX_PIDS, shmMib: SHM_MIB, tmpMib: 0 },
+      limits: { memoryMib: MEMORY_MIB, cpus, pids: MAX_PIDS, shmMib: SHM_MIB, tmpMib: 0 },
       readOnly: [...host.readOnly, ...settings.readOnly],
       folder,
       argv: [

@@ -16,11 +16,15 @@ export interface Resolution {
   /** As `splitLock` reads it. */
   lock: string
   changes: string[]
+  /** Set if its source packages have yet to be built for the first time. */
+  isUntried?: true
 }
 
 export interface ResolutionCache {
   resolution: () => Promise<Resolution | undefined>
   keepResolution: (resolution: Resolution) => Promise<void>
+  /** Lets the scripts of a project share built wheels. @param project see `projectDigest` */
+  shareWheels: (project: string) => void
 }
 
 /** Carries a cache directory of uv, with the wheels of these lines, from one job to the next. */
@@ -36,6 +40,8 @@ export interface BuildSandbox {
   workDir: string
   /** A directory for files that are no results of the job. */
   scratchDir: string
+  /** Resolves once it can run commands. */
+  opened: Promise<unknown>
   /** Runs `sh -c SCRIPT PYTHON ARGS` with the package index in uv's variables. */
   run: (doing: string, script: string, args: string[]) => Promise<{ code: number | null; output: string }>
 }
@@ -72,6 +78,11 @@ const NAMES_URL = /conflicting URLs|URL dependenc|Failed to (?:download|resolve)
 export function splitLock(text: string): { lock: string; builds: string[] } {
   const [lock = '', ...builds] = text.split(BUILD)
   return { lock, builds: builds.map((line) => line.trim()) }
+}
+
+/** The opposite of `splitLock`. */
+export function joinLock(lock: string, builds: readonly string[]): string {
+  return `${lock}${builds.map((line) => `${BUILD}${line}\n`).join('')}`
 }
 
 export class SourceBuilder {
@@ -120,11 +131,18 @@ export class SourceBuilder {
       if (end.code === 0) {
         this.#packages = packagesIn(end.output)
         const lines = this.#packages.flatMap((each) => this.#buildLine(each))
-        if (lines.length > 0) end = await this.#install(lines, '--python "$0" --target trial', 'trial')
+        if (lines.length > 0) end = await this.#trial(lines)
         if (end.code === 0) return { result: this.#packages.flatMap(entryOf) }
       }
       if (round >= MAX_FAILED_BUILDS || !this.#avoid(end.output)) return this.#maySplit ? { output: SPLIT_FIRST } : end
     }
+  }
+
+  /** Whether the source packages of an exact lock can be built. `compile` does not try a failed one again. */
+  async canBuild(lines: readonly string[]): Promise<boolean> {
+    const { code, output } = await this.#trial(lines)
+    if (code !== 0) this.#limitToWheels(output)
+    return code === 0
   }
 
   /** Lets `resolve` see only the supplied packages that the user has added. The others stay the source of their names. */
@@ -181,7 +199,7 @@ export class SourceBuilder {
     const built = this.#packages.filter((each) => each.wheels.length === 0 && isKept(each))
     const wheels = lock.filter(({ name }) => !built.some((each) => each.name === name))
     const lines = built.flatMap((each) => this.#buildLine(each)).map((line) => moved(line, this.#sandbox.root, ''))
-    return `${formatLock(wheels)}${lines.map((line) => `${BUILD}${line}\n`).join('')}`
+    return joinLock(formatLock(wheels), lines)
   }
 
   /** Builds lines of `splitLock` into the environment of a Python. @throws LayerError */
@@ -191,9 +209,14 @@ export class SourceBuilder {
     if (code !== 0) throw failure('a source package cannot be built', output, false)
   }
 
+  async #trial(lines: readonly string[]): ReturnType<BuildSandbox['run']> {
+    return await this.#install(lines, '--python "$0" --target trial', 'trial')
+  }
+
   /** @param leftovers directories that are removed afterwards */
   async #install(lines: readonly string[], flags: string, leftovers: string): ReturnType<BuildSandbox['run']> {
-    const { cache, scratchDir } = this.#sandbox
+    const { cache, scratchDir, opened } = this.#sandbox
+    await opened
     const { indexed = [], local = [] } = Object.groupBy(lines, (line) =>
       /^[\w.-]+==/.test(line) ? 'indexed' : 'local'
     )
@@ -225,13 +248,7 @@ export class SourceBuilder {
       if (this.#supplied.some(({ isNeeded }) => isNeeded))
         throw failure(`a package depends on a URL, which providers do not fetch: add --with 'NAME @ URL'`, output)
     }
-    const [, name] = FAILED.exec(output) ?? []
-    if (name !== undefined && !this.#wheelsOnly.has(name)) {
-      if (/^\s*cause: Failed to fetch/m.test(output)) checkReached(output)
-      this.#wheelsOnly.add(name)
-      this.#report(`${name} failed to build`, output)
-      return true
-    }
+    if (this.#limitToWheels(output)) return true
     const blamed = this.#supplied.filter(
       (each) =>
         output.includes(`${this.#urlOf(each)}\``) ||
@@ -251,6 +268,16 @@ export class SourceBuilder {
     if (this.#maySplit || (isUnsolvable && (blamed.length === 0 || this.#isOverlay))) return false
     if (optional === undefined) throw failure(`${blamed[0]?.name ?? 'a source package'} cannot be installed`, output)
     this.#skip(optional, output)
+    return true
+  }
+
+  /** Whether the output names a package that has failed to build for the first time. */
+  #limitToWheels(output: string): boolean {
+    const [, name] = FAILED.exec(output) ?? []
+    if (name === undefined || this.#wheelsOnly.has(name)) return false
+    if (/^\s*cause: Failed to fetch/m.test(output)) checkReached(output)
+    this.#wheelsOnly.add(name)
+    this.#report(`${name} failed to build`, output)
     return true
   }
 

@@ -53,6 +53,20 @@ found = {}
 for version, name in dict.fromkeys(pairs): found.setdefault(name, []).append(version)
 for name, versions in found.items(): print(*(f"{name}=={each}" for each in versions[:8]))`
 
+/** Defines `lacks_wheel`, which asks whether `$pin` has to be built. */
+function prelude(indexFlags: string): string {
+  return `cd "$TMPDIR"
+export UV_HTTP_RETRIES="\${UV_HTTP_RETRIES:-1}" UV_HTTP_TIMEOUT="\${UV_HTTP_TIMEOUT:-15}"
+why() { echo "$pin" | UV_NO_WRAP=1 ${COMPILE} ${ONLY_WHEELS} --no-deps "$@" -${indexFlags} 2>&1; }
+lacks_wheel() { why | grep -qE 'no usable wheels|no wheels with' && ! why --universal | grep -q 'not satisfy Python'; }`
+}
+
+/** Copies the lines of `pins.txt` that have to be built to `UNBUILT`. */
+export function listWithoutWheels(flags: string): string {
+  return `${prelude(flags)}
+while read -r pin; do lacks_wheel && echo "$pin"; done < $BUILD/pins.txt > $BUILD/${UNBUILT}`
+}
+
 /**
  * Where a wheel is missing, uv goes back to older releases and says so only in its trace. That gives no reason, which can
  * also be the version of Python, so uv is asked about each release. For compiled packages, only its universal mode
@@ -60,16 +74,14 @@ for name, versions in found.items(): print(*(f"{name}=={each}" for each in versi
  * @param indexFlags those of `flags` that choose indexes
  */
 export function resolveWheels(flags: string, indexFlags: string, withoutRay: boolean): string {
-  return `cd "$TMPDIR"
-export UV_HTTP_RETRIES="\${UV_HTTP_RETRIES:-1}" UV_HTTP_TIMEOUT="\${UV_HTTP_TIMEOUT:-15}"
-why() { echo "$pin" | UV_NO_WRAP=1 ${COMPILE} ${ONLY_WHEELS} --no-deps "$@" -${indexFlags} 2>&1; }
+  return `${prelude(indexFlags)}
 resolve() {
   RUST_LOG=uv_resolver::candidate_selector=trace ${COMPILE} ${ONLY_WHEELS} -o pylock.toml "$@"${flags} 2> trace.log
   code=$?
   grep -vE '^(TRACE|DEBUG) ' trace.log
   if grep -q 'Returning incompatible' trace.log; then
     for pin in $("$0" -I -c '${PASSED_OVER}'); do
-      why | grep -qE 'no usable wheels|no wheels with' && ! why --universal | grep -q 'not satisfy Python' && echo "$pin"
+      lacks_wheel && echo "$pin"
     done >> $BUILD/${UNBUILT}
   fi
   return $code

@@ -5,6 +5,7 @@
  * such a line, which newer providers drop.
  */
 import * as z from 'zod'
+import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { valueIn } from '../../../core/text/json.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { digestOfText } from '../layer-names.ts'
@@ -108,6 +109,14 @@ export function wishIn(text: string): Wish | undefined {
   // Lines before the project's, such as a notebook's server, need their dependencies.
   const beside = at > 0 && { isExact: false }
   return { ...termsIn(rows[at] ?? ''), ...beside, first: at < 0 ? Number(start) : at + 2, start: Number(start) }
+}
+
+/** Names a requirements file regardless of which packages its program needs, which is all that scripts differ in. */
+export function projectDigest(text: string): Digest {
+  const ofProject = (row: string): string =>
+    row.startsWith(TERMS) ? JSON.stringify({ ...termsIn(row), needed: undefined }) : row
+  // No requirements file has this first line, so none has the same digest.
+  return digestOfText(['--project', ...text.split('\n').map(ofProject)].join('\n'))
 }
 
 function termsIn(row: string): Terms {

@@ -36,7 +36,8 @@ async function testEnvironment(
     use: async ({ lock, isForeign }: { lock: string; isForeign: boolean }) => {
       done.push(`use ${lock}${isForeign ? ' of another' : ''}`)
       return { path: overrides.path ?? '/layers/x', wasBuilt: true, release: async () => void done.push('release') }
-    }
+    },
+    compile: async () => void done.push('compile')
   } as unknown as Layers
   const environment = new LeaseEnvironment({
     self: 'me',
@@ -96,7 +97,8 @@ test('the lead resolves the file once, has the lock for the others, attaches the
     'use resolved',
     'attach /layers/x /env',
     'environment:ready',
-    'release'
+    'release',
+    'compile'
   ])
 })
 

@@ -10,6 +10,7 @@ import { basename, join } from 'node:path'
 import { needsOtherRay } from '../../../../protocol/fit/features.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Blob, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
+import type { RequirementsFile } from '../../environment/layers/package-locks.ts'
 import type { WheelMembers } from '../../environment/layers/wheel-gathering.ts'
 import { checkGpus } from '../../environment/packages/cuda.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/errors.ts'
@@ -17,7 +18,7 @@ import { digestOfText, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
 import { type Resolution, type ResolutionCache, splitLock } from '../../environment/packages/source-builder.ts'
-import { wishIn } from '../../environment/packages/wish-format.ts'
+import { projectDigest, wishIn } from '../../environment/packages/wish-format.ts'
 import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
@@ -42,6 +43,12 @@ export interface LeaseEnvironmentOptions
   onNote?: (line: string) => void
 }
 
+interface FoundLock extends Partial<Resolution> {
+  lock: string
+  /** Set if its environment is under way already. */
+  using?: Promise<UsedLayer>
+}
+
 export class LeaseEnvironment {
   readonly #options: LeaseEnvironmentOptions
   #ready: Promise<void> | undefined
@@ -49,6 +56,7 @@ export class LeaseEnvironment {
   /** The resolved lock. Other members may download only the wheels that it lists. */
   #known = ''
   #used: UsedLayer | undefined
+  #compile: (() => void) | undefined
   #mayReplaceRayPackages = true
   #doing = 'resolving the requirements'
 
@@ -113,12 +121,18 @@ export class LeaseEnvironment {
     return this.#known.includes(`--hash=sha256:${digest}`) ? await this.#options.layers?.wheels.find(digest) : undefined
   }
 
+  /** Compiles the packages in the background, for later jobs. Call it when the program starts. */
+  compileBytecode(): void {
+    if (this.#options.info()?.forgets !== true) this.#compile?.()
+  }
+
   /** Allows the environment to be removed. Call it once the sandbox is gone. */
   async release(): Promise<void> {
     this.#lock.reject(new Error('the lease is over'))
     await this.#ready?.catch(() => {})
     await this.#used?.release()
     this.#used = undefined
+    this.compileBytecode()
   }
 
   /** Reports progress for as long as the build runs. That is safe because a stalled build times out by itself. */
@@ -139,27 +153,36 @@ export class LeaseEnvironment {
   }
 
   async #make(layers: Layers | undefined): Promise<void> {
-    const { info, emit, signal } = this.#options
+    const { info, name, emit, signal } = this.#options
     const { requirements, driver, indexes = {}, gpus, gpuVersions, packageSketch } = info() ?? {}
     if (requirements === undefined) {
       this.#lock.resolve('')
       return await this.#attach({})
     }
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
-    const { text, isForeign, ...resolved } = await this.#findLock(layers, requirements, driver, indexes)
+    const { text, isForeign, ...first } = await this.#findLock(layers, requirements, driver, indexes)
+    const packages = this.#packagesId(requirements)
+    const file = { digest: packages, text, indexes }
+    const members = this.#otherMembers()
+    const want = { requirements: packages, text, lease: name, isForeign, indexes, packageSketch, ...members }
+    const check = (lock: string): void => {
+      if (gpus !== undefined && gpuVersions !== undefined) checkGpus(parseLock(lock), gpus, gpuVersions)
+    }
+    const use = async (lock: string, stop = signal): Promise<UsedLayer> => {
+      this.#used = await layers.use({ ...want, lock }, this.#emit, stop)
+      this.#compile = () => void layers.compile(lock, emit)
+      return this.#used
+    }
+    check(splitLock(first.lock).lock)
+    const { using, ...resolved } = first.isUntried ? await this.#buildMeanwhile(layers, file, first, use) : first
     let lock = this.#takeBuilds(resolved.lock)
-    if (gpus !== undefined && gpuVersions !== undefined) checkGpus(parseLock(lock), gpus, gpuVersions)
+    if (resolved.lock !== first.lock) check(lock)
     this.#known = lock
     this.#lock.resolve(resolved.lock)
-    const members = this.#otherMembers()
-    const name = this.#options.name
-    const packages = this.#packagesId(requirements)
-    const want = { lock, requirements: packages, text, lease: name, isForeign, indexes, packageSketch, ...members }
     const used = await this.#options.timeStep('environment', async () => {
-      const found = await layers.use(want, this.#emit, signal).catch(async (error: unknown) => {
+      const found = await (using ?? use(lock)).catch(async (error: unknown) => {
         // A fully pinned file was never resolved, so a missing wheel shows only now.
         const builder = this.#builder
-        const file = { digest: packages, text, indexes }
         const isMissing =
           error instanceof LayerError && (error.code === LayerErrorCode.missing || error.code === LayerErrorCode.hash)
         if (builder === undefined || !isMissing || layers.locks.pinned(file) === undefined) throw error
@@ -168,9 +191,8 @@ export class LeaseEnvironment {
         })
         await this.#keep(built, text)
         lock = this.#takeBuilds(built.lock)
-        return await layers.use({ ...want, lock }, this.#emit, signal)
+        return await use(lock)
       })
-      this.#used = found
       await this.#attach(found)
       this.#mayReplaceRayPackages = found.replacesRayPackages || Boolean(this.#options.sources?.lines.length)
       return found
@@ -182,6 +204,41 @@ export class LeaseEnvironment {
       wasBuilt: used.wasBuilt,
       ...(changes.length === 0 ? {} : { changes })
     })
+  }
+
+  /**
+   * Builds the source packages of an exact lock while its wheels are installed. If a build fails, a resolution decides
+   * whether the job can do without the package.
+   */
+  async #buildMeanwhile(
+    { locks }: Layers,
+    file: RequirementsFile,
+    exact: FoundLock,
+    use: (lock: string, signal: AbortSignal) => Promise<UsedLayer>
+  ): Promise<FoundLock> {
+    const { signal } = this.#options
+    const builder = this.#builder!
+    const { lock, builds } = splitLock(exact.lock)
+    const unwanted = new AbortController()
+    const using = use(lock, AbortSignal.any([signal, unwanted.signal]))
+    using.catch(() => {})
+    let isUsed = false
+    try {
+      if (await builder.canBuild(builds)) {
+        const resolved = { lock: exact.lock, changes: exact.changes ?? [] }
+        await this.#keep(resolved, file.text)
+        isUsed = true
+        return { ...resolved, using }
+      }
+    } finally {
+      if (!isUsed) {
+        unwanted.abort(new Error('the job needs another environment'))
+        await (await using.catch(() => undefined))?.release()
+      }
+    }
+    const resolved = await locks.findWithBuilds(file, builder, signal)
+    await this.#keep(resolved, file.text)
+    return resolved
   }
 
   /** Undefined unless all members can build source packages. */
@@ -236,7 +293,7 @@ export class LeaseEnvironment {
     requirements: Blob,
     lead: PeerId | undefined,
     indexes: IndexNeeds
-  ): Promise<{ lock: string; text: string; isForeign: boolean; changes?: string[] }> {
+  ): Promise<FoundLock & { text: string; isForeign: boolean }> {
     const { self, signal, timeStep } = this.#options
     const digest = this.#packagesId(requirements)
     const { architectures = [] } = this.#options.info() ?? {}
@@ -255,6 +312,7 @@ export class LeaseEnvironment {
     const built = fromLead === undefined ? undefined : await locks.built(digest)
     if (built !== undefined && built === (await fromLead)) return { lock: built, text: '', isForeign: true }
     const text = await this.#fetchFile(requirements)
+    this.#options.buildCache?.shareWheels(projectDigest(text))
     const pinned = locks.pinned({ digest, text })
     if (pinned === undefined && fromLead !== undefined) return { lock: await fromLead, text, isForeign: true }
     const file = { digest, text, indexes, architectures }
@@ -263,6 +321,7 @@ export class LeaseEnvironment {
       const kept = await this.#options.buildCache?.resolution()
       if (kept !== undefined) return kept
       const resolved = await locks.findOrBuild(file, builder, this.#emit, signal)
+      if (resolved.isUntried) return resolved
       // Lets bids list the environment. Like another member's lock, it is never reused as this host's own resolution.
       if (await this.#keep(resolved, text)) await locks.remember(digest, splitLock(resolved.lock).lock, false)
       return resolved

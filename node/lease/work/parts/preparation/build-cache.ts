@@ -33,6 +33,7 @@ export interface BuildCacheOptions
 
 export class BuildCache implements ResolutionCache, WheelCache {
   readonly #options: BuildCacheOptions
+  #project: string | undefined
 
   constructor(options: BuildCacheOptions) {
     this.#options = options
@@ -48,6 +49,10 @@ export class BuildCache implements ResolutionCache, WheelCache {
   async keepResolution(resolution: Resolution): Promise<void> {
     const bytes = Buffer.from(JSON.stringify(resolution))
     await this.#withEntry('resolution', async (store, key) => await store.add(key, bytes.length, Readable.from(bytes)))
+  }
+
+  shareWheels(project: string): void {
+    this.#project = project
   }
 
   async restoreWheels(lines: readonly string[], dir: string): Promise<boolean> {
@@ -82,7 +87,9 @@ export class BuildCache implements ResolutionCache, WheelCache {
     try {
       const variables = Object.entries(await program.fetchEnv()).filter(([name]) => !IGNORED_VARIABLES.includes(name))
       if (variables.some(([, value]) => JOB_FILES.test(value))) return undefined
-      const inputs = await buildInputs(this.#options, Object.fromEntries(variables))
+      // A resolution depends on which packages the program needs.
+      const packages = what === 'resolution' ? undefined : this.#project
+      const inputs = await buildInputs(this.#options, Object.fromEntries(variables), packages)
       // Other members can run code in this sandbox. Keying by members stops them from poisoning other jobs' builds.
       const members = info()?.members?.toSorted()
       return await work(layers.setups, setupKey(this.#options, { what, inputs, members }))

@@ -18,9 +18,11 @@ export const OF_ONE_JOB: string[] = [
 /** An upgrade of the host's programs or libraries changes one of these. */
 const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
 
+/** @param project takes the place of the digest of the requirements file */
 export async function buildInputs(
   { info, effect, layers }: Pick<LeaseContext, 'info' | 'effect'> & Pick<LeaseWorkOptions, 'layers'>,
-  variables: Record<string, string>
+  variables: Record<string, string>,
+  project?: string
 ): Promise<object> {
   const { image, packages, requirements, indexes, versions } = info() ?? {}
   const timeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
@@ -28,7 +30,7 @@ export async function buildInputs(
     ...{ egress: effect.egress, withoutRay: effect.withoutRay, python: effect.python },
     ...(needsOtherRay(info() ?? {}) && { otherRay: true }),
     variables: Object.entries(variables).toSorted(([a], [b]) => (a < b ? -1 : 1)),
-    environment: [requirements?.sha256, image?.manifest.sha256, packages?.manifest.sha256],
+    environment: [project ?? requirements?.sha256, image?.manifest.sha256, packages?.manifest.sha256],
     indexes: (await layers?.indexAccess(indexes).settings())?.env,
     units: effect.units.map(({ model, vramMib, cpus }) => [model, vramMib, cpus]),
     versions: [versions?.swarm, versions?.python, versions?.ray, versions?.driver],

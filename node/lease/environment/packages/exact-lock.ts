@@ -1,0 +1,56 @@
+/** An exact lock lists every package of a job, so that nothing is left to resolve. */
+import { mkdtemp, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { ClusterRay } from '../layer-names.ts'
+import { listLocalWheels } from './local-wheels.ts'
+import { type PipHost, type PipRun, quoted, runPip } from './pip.ts'
+import { declaredRay } from './ray/declared-ray.ts'
+import { raylessImports } from './ray/ray-use.ts'
+import { type LockEntry, parseRequirements, type Requirement } from './requirements.ts'
+import { uvFlags, whyNoUv } from './uv.ts'
+import { listWithoutWheels, UNBUILT } from './uv-resolve.ts'
+import { wishIn } from './wish-format.ts'
+
+/** False if Ray, added or supplied packages, or imports that the lock lacks have a say in the versions. */
+export function isExactLock(text: string, ray: ClusterRay): boolean {
+  const wish = wishIn(text)
+  if (wish?.isExact !== true || wish.added !== undefined || wish.supplied !== undefined) return false
+  if (ray === 'none') return declaredRay(text, false) === undefined
+  return ray === 'managed' && raylessImports(text)?.length === 0
+}
+
+/**
+ * The packages that have to be built. The lock names those without a wheel, but this host's index may have one that its
+ * owner has built, and a marker may exclude them here.
+ */
+export async function withoutWheels(
+  host: PipHost,
+  text: string,
+  { folder: parent, signal }: Pick<PipRun, 'folder' | 'signal'>
+): Promise<LockEntry[]> {
+  const sdists = wishIn(text)?.sdists ?? []
+  const lines = parseRequirements(text).filter(
+    ({ name, version, hashes, isConstraint }) =>
+      !isConstraint && version !== '' && hashes.length === 0 && sdists.some((each) => each.name === name)
+  )
+  if (lines.length === 0 || whyNoUv(host.environment) !== undefined) return []
+  const settings = await host.settings()
+  const { env, files: pages } = await listLocalWheels(settings.env)
+  const folder = await mkdtemp(join(parent, 'sources-'))
+  const files = { ...pages, 'pins.txt': lines.map((line) => `${line.text}\n`).join('') }
+  // A version that the owner excludes is not listed, and so is refused like any other.
+  const limits = (settings.constraints ?? []).map((file) => ` -c ${quoted(file)}`).join('')
+  const script = listWithoutWheels(`${uvFlags(env)}${limits}`)
+  await runPip({ ...host, settings: async () => ({ ...settings, env }) }, { folder, signal, files, script })
+  const unbuilt = (await readFile(join(folder, UNBUILT), 'utf8').catch(() => '')).split('\n')
+  return lines
+    .filter((line) => unbuilt.includes(line.text))
+    .map(({ name, version }) => {
+      const hashes = sdists.flatMap((each) => (each.name === name ? each.sha256 : []))
+      return { name, version, marker: '', hashes }
+    })
+}
+
+export function isLineOf({ name, version }: LockEntry, line: Requirement): boolean {
+  return line.name === name && line.version === version && line.isConstraint !== true
+}
