@@ -5,6 +5,7 @@ import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { addStartupFiles } from '../environment/startup-files.ts'
 import type { ImageSettings } from '../image/settings.ts'
+import { addBytecode } from '../sandbox/bytecode.ts'
 import {
   DATA_ENVIRONMENT,
   ELASTIC_ENVIRONMENT,
@@ -42,7 +43,7 @@ import {
   gcsOf,
   type LauncherWaits,
   parseLauncherLine,
-  type StandbyMessage,
+  plainLine,
   type StartMessage,
   waitsFor
 } from './ray/launcher.ts'
@@ -248,9 +249,10 @@ export class RayLease {
   async #createSandbox(): Promise<void> {
     const { privileged, environment } = this.#options
     // In an environment that cannot be written to, jobs still find their packages through PYTHONPATH.
-    await addStartupFiles(environment, Inside.swarm).catch(() => {})
-    const source = programSource(this.#launchesAhead ? LAUNCHER : 'plain.py')
-    const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source }, this.#root)
+    await Promise.all([addStartupFiles(environment, Inside.swarm).catch(() => {}), addBytecode(environment.python)])
+    const isBare = !this.#launchesAhead
+    const source = programSource(isBare ? 'plain.py' : LAUNCHER)
+    const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source, isBare }, this.#root)
     this.#sandbox = await privileged.createSandbox(spec)
     this.#sandbox.stdin.on('error', () => {})
     void this.#sandbox.exited.then((exit) => this.#onSandboxEnd(exit))
@@ -277,8 +279,7 @@ export class RayLease {
     const sandbox = await this.#runningSandbox()
     // With workers, a client that does not wait for them would see only a part of its cluster.
     const listen = start.isAlone === true ? announce : undefined
-    const message: StandbyMessage = { token: start.token, onDemand: true, listen }
-    sandbox.stdin.write(`${JSON.stringify(message)}\n`)
+    sandbox.stdin.write(plainLine(start.token, ['open'], listen))
     using _ = this.#startTimer(start, 'the sandbox')
     // `#started` rejects if the sandbox ends.
     await Promise.race([this.#opened.promise, this.#started.promise])
@@ -301,9 +302,8 @@ export class RayLease {
       ...(start.perNode === true ? RANKS_ENVIRONMENT : {})
     }
     const launcher = this.#usesRay && !this.#launchesAhead ? await this.#launchLate(start.image) : sandbox
-    // The job API's keys derive from the token. A cluster that the program starts needs only one that all members share.
-    const token = this.#usesRay ? start.token : hash('sha256', `swarm/own-cluster/v1|${start.token}`)
-    launcher.stdin.end(`${JSON.stringify({ ...message, token, env, ...waitsFor(start) })}\n`)
+    const line = `${JSON.stringify({ ...message, token: start.token, env, ...waitsFor(start) })}\n`
+    launcher.stdin.end(this.#usesRay ? line : lineWithoutRay(start, message))
     using _ = this.#startTimer(start, 'Ray')
     try {
       await this.#started.promise
@@ -421,4 +421,11 @@ export class RayLease {
     const reason = `lease ${this.#key} has no sandbox: it was not prepared, or was stopped`
     return new RayError(RayErrorCode.notPrepared, reason)
   }
+}
+
+/** Has `plain.py` report what the launcher would. */
+function lineWithoutRay(start: StartOptions, { announce }: RoleMessage): string {
+  // The job API's keys derive from the token. A cluster that the program starts needs only one that all members share.
+  const token = hash('sha256', `swarm/own-cluster/v1|${start.token}`)
+  return plainLine(token, announce === undefined ? ['started'] : ['listening', 'started'])
 }

@@ -65,7 +65,7 @@ export const Inside = {
 export const RUNTIME_PYTHON = `${Inside.runtime}/bin/python`
 
 /** The folder with the Python package `swarm`. */
-const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
+export const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 
 /** Where the node listens for the job's processes, inside the job's own namespace (see `node/files/job-api`). */
 export const JOB_API_URL = 'http://127.0.0.1:20080'
@@ -104,6 +104,8 @@ export interface SandboxParts {
   logFile: string
   /** Source text of the first program, a Python script. */
   source: string
+  /** Whether it imports only the standard library, and so starts without `site`. Default false. */
+  isBare?: boolean
 }
 
 /**
@@ -124,7 +126,7 @@ export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
       ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: Inside.ssh }] : [])
     ],
     workDir,
-    argv: managedCommand(source, root),
+    argv: parts.isBare === true ? [root + RUNTIME_PYTHON, '-I', '-S', '-c', source] : managedCommand(source, root),
     env: {
       ...sandboxEnvironment(environment, root),
       ...launcherEnvironment(limits),

@@ -1,7 +1,6 @@
 """Gives the content of large files back to the disk while they are packed, if there is no room for two copies of them."""
 
 import contextlib
-import ctypes
 import os
 
 from _swarm_files import volumes
@@ -36,6 +35,8 @@ class Digger:
         if fd is None:
             yield lambda *_: None
             return
+        import ctypes
+
         fallocate = ctypes.CDLL(None).fallocate64
         try:
             yield lambda at, length: fallocate(fd, _PUNCH_HOLE | _KEEP_SIZE, ctypes.c_int64(at), ctypes.c_int64(length))

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import errno
 import os
-from collections.abc import Iterator
-from typing import Any
 
 from _swarm_files import changes
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from typing import Any
 
 # The root folder of the image in the sandbox, and the upper layer of its overlay.
 ROOT, LAYER = "/image", "/image-changes"

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterator
-from typing import Any
 
 from _swarm_files import changes
 from _swarm_root import ROOT
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from typing import Any
 
 # One file for each copy, with its path and the files that Ray unpacked.
 _RECORDS = f"{ROOT}/ray/.ray-copies"

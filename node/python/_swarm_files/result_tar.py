@@ -10,12 +10,15 @@ import os
 import re
 import stat
 import tarfile
-from typing import BinaryIO, Callable
 
 from _swarm_files import holes
 from _swarm_files.digging import Digger
 from _swarm_files.result_notes import LOST, Notes
 from _swarm_files.tar_header import header_of
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import BinaryIO, Callable
 
 CHUNK = 1 << 20
 BLOCK = 512

@@ -8,11 +8,14 @@ from __future__ import annotations
 import contextlib
 import os
 import re
-from collections.abc import Iterator
-from typing import Any
 
 from _swarm_files import changes
 from _swarm_root import ANY_ROOT, ROOT
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from typing import Any
 
 _PARENTS = ("/var/tmp", "/tmp")
 

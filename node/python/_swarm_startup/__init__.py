@@ -3,7 +3,6 @@
 import os
 import sys
 from importlib.machinery import PathFinder
-from importlib.util import module_from_spec
 
 
 def run_next_sitecustomize(file: str) -> None:
@@ -14,5 +13,7 @@ def run_next_sitecustomize(file: str) -> None:
     sys.path[:] = [path for path in sys.path if path != folder]
     spec = PathFinder.find_spec("sitecustomize", sys.path[at:])
     if spec is not None and spec.origin is not None and spec.loader is not None:
+        from importlib.util import module_from_spec
+
         module = sys.modules["sitecustomize"] = module_from_spec(spec)
         spec.loader.exec_module(module)

@@ -35,12 +35,18 @@ export interface StartMessage {
   dashboardPort?: number
 }
 
-/** The line for `plain.py` in a job whose Ray starts on demand. */
-export interface StandbyMessage {
-  token: string
-  onDemand: true
-  /** The GCS's address. `plain.py` listens there until a client connects or its input ends. */
-  listen?: { host: string; port: number } | undefined
+/**
+ * The line on which `plain.py` writes the token and reports these events. It is not JSON, whose import would double the
+ * time that this program takes to start.
+ * @param listen where it reports a client as `wanted`, until its input ends
+ */
+export function plainLine(
+  token: string,
+  events: Array<LauncherLine['type']>,
+  listen?: StartMessage['announce']
+): string {
+  const address = listen === undefined ? [] : [listen.host, listen.port]
+  return `${[token, events.join(), ...address].join(' ')}\n`
 }
 
 /** What of Ray gives way to the job's program. */

@@ -16,11 +16,11 @@ function `main` runs here, and its arguments are further folders with modules. I
 folder needs no Python.
 """
 
+# `signal` would import `enum`, which takes a quarter of this program's time.
+import _signal as signal
 import ctypes
 import errno
-import importlib
 import os
-import signal
 import sys
 
 ENVIRONMENT, FILTER, USER_NAMESPACE = 3, 4, 5
@@ -147,6 +147,8 @@ def forbid_calls(instructions):
 
 
 def load(file, *folders):
+    import importlib
+
     sys.path[:0] = [os.path.dirname(file), *folders]
     # The host's files belong to root.
     sys.dont_write_bytecode = True
