@@ -1,7 +1,7 @@
 /** Does the work of one lease: network, sandbox, working directory, mesh, Ray, program and output. */
 import { has } from '../../machine/privileged/abilities.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
-import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
+import { type Blob, EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import { SHORT_GRACE_MS } from '../runtime/driver.ts'
 import type { RayEvent } from '../runtime/runtime.ts'
 import { lastLines } from '../runtime/tail.ts'
@@ -278,7 +278,7 @@ export class LeaseWork {
     this.#stopping.abort()
     if (this.#isKilled) await ray.kill()
     this.parts.paths.end()
-    await this.parts.usage.end()
+    const measured = this.parts.usage.end()
     if (this.parts.ray.isStarting && !this.#start.isAheadOfRay)
       this.parts.reports.emit('work:unready', { lastLines: await lastLines(this.parts.files.rayLog) })
     const outOfMemory = await this.parts.results.outOfMemory()
@@ -302,20 +302,26 @@ export class LeaseWork {
     this.parts.data?.abort()
     await this.parts.jobApi.close()
     const output = pack ? await this.parts.results.keepOutput() : undefined
+    await measured
     await this.parts.egress.close()
     await Promise.all([ray.stop({ destroys: false }), this.parts.network.stop()])
     await this.#sandbox.catch(() => {})
     await privileged.destroy(name)
     await this.parts.environment.release()
     await this.parts.image.release()
-    await this.parts.volumes.release()
     this.parts.network.release()
+    const [log] = await Promise.all([this.#closeFiles(pack), this.parts.volumes.release()])
+    const { lost } = this.parts.results
+    this.parts.reports.stopped({ output, log, ...(outOfMemory && { outOfMemory }), ...(lost && { lost }) })
+  }
+
+  /** Removes the lease's files. With `pack`, it first keeps the program's log, which it returns. */
+  async #closeFiles(pack: boolean): Promise<Blob | undefined> {
     await this.parts.program.complete()
     const log = pack && this.parts.program.hasWholeLog ? await this.parts.results.keepLog() : undefined
     await this.#archive.catch(() => {})
     await this.parts.data?.stop()
     await this.parts.files.remove()
-    const { lost } = this.parts.results
-    this.parts.reports.stopped({ output, log, ...(outOfMemory && { outOfMemory }), ...(lost && { lost }) })
+    return log
   }
 }

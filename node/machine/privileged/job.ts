@@ -68,6 +68,11 @@ export class Job {
     this.record = record
   }
 
+  /** Whether its network is complete, so that no device of it is left in the node's own namespace. */
+  get hasNetwork(): boolean {
+    return this.#tunnel !== undefined
+  }
+
   /** Throws `no-network` while the network is being made. */
   get tunnel(): JobTunnel {
     if (this.#tunnel !== undefined) return this.#tunnel
@@ -89,6 +94,8 @@ export class Job {
   /** Makes the job's sandbox and returns its first program. */
   async createSandbox(spec: SandboxSpec): Promise<SandboxProcess> {
     this.#checkNoSandbox()
+    // Every job's API needs the helper, whose start would otherwise come after that of the sandbox.
+    if (this.names.namespacePath !== HOST_NETWORK) this.connector()
     using open = this.#openPaths()
     this.#sandbox = await createSandbox(this.names, this.record.uid, spec, this.#host.cgroups, open, this.#egress?.host)
     return this.#sandbox.process

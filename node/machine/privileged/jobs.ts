@@ -182,6 +182,7 @@ export class Jobs implements JobHost {
     await teardown(names, {
       daemon: record?.daemon,
       base: record?.base === undefined ? undefined : this.#names(record.base),
+      isDeviceMoved: job?.hasNetwork === true,
       cgroups: this.cgroups,
       records: this.records,
       closeEgress: async () => {

@@ -1,8 +1,7 @@
 /**
  * Removes everything that was made for a job. It needs nothing but the job's name, so that a sweep works after a crash
- * at any moment. The order matters: processes and cgroups, the namespace, a device that was not moved yet, the daemon
- * and its socket, files and tables on the host, and the record last. In this order nothing was left after 11 of 11 kill
- * -9.
+ * at any moment. The order matters: processes and cgroups first, and the record last. In between, the files go beside
+ * the network: the namespace, a device that was not moved yet, tables on the host, and the daemon with its socket.
  */
 import { basename, dirname, join } from 'node:path'
 import type { Cgroups } from './cgroup.ts'
@@ -23,6 +22,8 @@ export interface Teardown {
   daemon: ProcessId | undefined
   /** Names of the network made ahead of time that the job took, if it did. */
   base: Names | undefined
+  /** Whether the device is known to be in the job's namespace, with which it disappears. Default false. */
+  isDeviceMoved?: boolean
   cgroups: Cgroups
   records: Records
   /** Disconnects the job from the internet. Absent if it never was connected. */
@@ -33,15 +34,22 @@ export interface Teardown {
  * Removes everything of a job. Idempotent. If it rejects with `destroy-incomplete`, the record stays for the next
  * sweep.
  */
-export async function teardown(names: Names, { daemon, base, cgroups, records, closeEgress }: Teardown): Promise<void> {
-  const all = base === undefined ? [names] : [names, base]
+export async function teardown(names: Names, parts: Teardown): Promise<void> {
+  const { base, cgroups, records, closeEgress } = parts
   await cgroups.destroy(names.cgroup)
   await closeEgress?.()
-  await Promise.all(all.map(deleteNamespace))
-  await Promise.all([...all.map(deleteUnmovedDevice), deleteHostTable(names)])
-  for (const each of all) await reapDaemon(each, daemon)
-  await removeFiles(names, records)
+  // The network's removal mostly waits for the kernel.
+  const removals = await Promise.allSettled([removeNetwork(names, parts), removeJobFolder(names)])
+  for (const removal of removals) if (removal.status === 'rejected') throw removal.reason
+  await records.remove(names.name)
   if (base !== undefined) await records.remove(base.name)
+}
+
+async function removeNetwork(names: Names, { daemon, base, isDeviceMoved = false }: Teardown): Promise<void> {
+  const all = base === undefined ? [names] : [names, base]
+  await Promise.all(all.map(deleteNamespace))
+  await Promise.all([...(isDeviceMoved ? [] : all.map(deleteUnmovedDevice)), deleteHostTable(names)])
+  for (const each of all) await reapDaemon(each, daemon)
 }
 
 /** Where the files of ended jobs wait for their deletion. */
@@ -52,13 +60,17 @@ export function trashOf(stateDir: string): string {
 /**
  * Removes a job's files and then its record. Nothing else of the job may be left. Rejects with `destroy-incomplete`.
  */
-export async function removeFiles({ name, folder }: Names, records: Records): Promise<void> {
+export async function removeFiles(names: Names, records: Records): Promise<void> {
+  await removeJobFolder(names)
+  await records.remove(names.name)
+}
+
+async function removeJobFolder({ folder }: Names): Promise<void> {
   try {
     await removeFolder(folder, trashOf(dirname(dirname(folder))))
   } catch (cause) {
     throw new PrivilegedError('destroy-incomplete', `cannot remove ${folder}`, cause)
   }
-  await records.remove(name)
 }
 
 /** Tools that a node runs with a job's namespace or link in their arguments. */

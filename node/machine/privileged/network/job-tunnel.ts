@@ -15,6 +15,13 @@ import { endpointText, hexKey, peerLines } from './peers.ts'
 import { MTU } from './network.ts'
 import { StreamRoutes } from './stream-routes.ts'
 import type { OpenStream, PeerStats, TunnelPath, TunnelPeer } from '../verbs.ts'
+import { enlargeBuffers } from './wireguard-go.ts'
+
+/**
+ * How long after its first peer the sockets of a tunnel get larger buffers, ms. That takes 20 ms of a core, and members
+ * are connecting before. It matters only once much data flows.
+ */
+const BUFFERS_AFTER_MS = 500
 
 /** The tunnel of one job. Only one method may run at a time, except for `join`, beside which the others can run. */
 export class JobTunnel {
@@ -26,6 +33,7 @@ export class JobTunnel {
   #peers: TunnelPeer[] = []
   #mtu = MTU
   #streams: StreamRoutes | undefined
+  #buffersTimer: NodeJS.Timeout | undefined
 
   /** @param shell the shell inside the namespace */
   constructor(device: DeviceKind, names: Names, paths: Paths, shell: NetShell) {
@@ -55,6 +63,8 @@ export class JobTunnel {
     await this.#applyPaths(peers)
     await configure(this.#device, this.#names, peerLines(this.#virtual(this.#peers), this.#virtual(peers)))
     this.#peers = structuredClone([...peers])
+    if (this.#device === 'wireguard-go' && peers.length > 0)
+      this.#buffersTimer ??= setTimeout(() => void enlargeBuffers(this.#names), BUFFERS_AFTER_MS).unref()
   }
 
   /** Lets a socket of the node send and receive at the tunnel's port, and peers have paths. */
@@ -124,6 +134,7 @@ export class JobTunnel {
   /** Ends the shell, because a namespace exists as long as a process is in it. */
   async close(): Promise<void> {
     this.#paths.abandon()
+    clearTimeout(this.#buffersTimer)
     await Promise.all([this.#shell.close(), this.#streams?.close()])
   }
 

@@ -115,8 +115,8 @@ real(`${NEEDS} the code for kernel devices, which uses wg, also sets and reads a
 })
 
 real(`${NEEDS} the tunnel's sockets have room for a burst of packets`, async (t) => {
-  const a = await member(1)
-  await a.create()
+  const { a, b } = await pair()
+  await privileged.setPeers(a.name, [b.peer(true)])
   const sizes = async (): Promise<number[]> => {
     const text = await run(['ss', '--udp', '--all', '--numeric', '--memory', '--no-header', `sport = :${a.port}`])
     return [...text.matchAll(/,rb([0-9]+),/g)].map(([, bytes]) => Number(bytes))

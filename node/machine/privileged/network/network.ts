@@ -12,19 +12,13 @@ import { NetShell } from './net-shell.ts'
 import { hexKey } from './peers.ts'
 import type { ProcessId } from '../host/process-table.ts'
 import type { NetworkSpec } from '../verbs.ts'
-import { enlargeBuffers, startDaemon } from './wireguard-go.ts'
+import { startDaemon } from './wireguard-go.ts'
 
 /**
  * MTU of a new tunnel, the smallest that IPv6 allows. WireGuard adds up to 80 bytes, and some lines take less than 1500:
  * there a session would come up and larger packets never arrive.
  */
 export const MTU = 1280
-
-/**
- * When the sockets of a new tunnel get larger buffers, ms. That takes 20 ms of a core, and members are connecting before.
- * It matters only once much data flows.
- */
-const BUFFERS_AFTER_MS = 500
 
 /** Lines for `ip -batch` that make a link to nowhere. More kernels have veth pairs than dummy links. */
 export const DEAD_END = [
@@ -80,5 +74,4 @@ export async function clearNetwork(kind: DeviceKind, names: Names): Promise<void
 export async function assignNetwork(kind: DeviceKind, names: Names, spec: NetworkSpec): Promise<void> {
   await mkdir(names.folder, { recursive: true, mode: 0o700 })
   await configure(kind, names, [`private_key=${hexKey(spec.privateKey)}`, `listen_port=${spec.listenPort}`])
-  if (kind === 'wireguard-go') setTimeout(() => void enlargeBuffers(names), BUFFERS_AFTER_MS).unref()
 }

@@ -9,7 +9,7 @@ import { enter, sandboxProcess, type Started } from './child.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import { isEnding } from '../host/process-table.ts'
-import { type LogPipe, openLogPipe } from './log-pipe.ts'
+import { type LogPipe, openLogPipes } from './log-pipe.ts'
 import type { Sandbox } from './sandbox.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
@@ -29,23 +29,20 @@ export async function execIn(
   // The sandbox's first process lives on for a moment after its program has ended, and then everything else is killed.
   const isOver = (): boolean => firstProgram === undefined || isEnding(firstProgram) || isEnding(init)
   if (isOver()) throw ended()
-  const pipes = new Map<string, LogPipe>()
-  /** Outputs with the same log share a pipe, which keeps their order. */
-  const outputTo = async (file: string): Promise<string | number> => {
-    if (spec.stdout === 'pipe' || file === 'ignore') return file
-    const pipe = pipes.get(file) ?? (await openLogPipe(file, names.folder, uid))
-    pipes.set(file, pipe)
-    return pipe.input
-  }
+  const { stdout, stderr = stdout === 'pipe' ? 'ignore' : stdout } = spec
+  const logs = stdout === 'pipe' ? [] : [stdout, stderr].filter((file) => file !== 'ignore')
+  let pipes = new Map<string, LogPipe>()
   let started: Started
   try {
+    // Outputs with the same log share a pipe, which keeps their order.
+    pipes = await openLogPipes(logs, names.folder, uid)
     started = await enter(cgroups, names, init, {
       ...spec,
       uid,
       groups,
       root: spec.inImage === true ? IMAGE_ROOT : '/',
-      stdout: await outputTo(spec.stdout),
-      stderr: await outputTo(spec.stderr ?? (spec.stdout === 'pipe' ? 'ignore' : spec.stdout))
+      stdout: pipes.get(stdout)?.input ?? stdout,
+      stderr: pipes.get(stderr)?.input ?? stderr
     })
   } catch (error) {
     throw isOver() ? ended(error) : error

@@ -21,10 +21,26 @@ export interface LogPipe {
   flush: () => boolean
 }
 
-/** @param folder a folder of root, in which the pipe has a name for a moment */
-export async function openLogPipe(logFile: string, folder: string, uid: number): Promise<LogPipe> {
-  const path = join(folder, `pipe-${randomUUID()}`)
-  await run(['mkfifo', '-m', '600', path])
+/**
+ * Opens a pipe for each log, and returns them by log. One `mkfifo` makes all, since each spawn stops the node.
+ * @param folder a folder of root, in which the pipes have names for a moment
+ */
+export async function openLogPipes(logFiles: string[], folder: string, uid: number): Promise<Map<string, LogPipe>> {
+  const paths = new Map(logFiles.map((file) => [file, join(folder, `pipe-${randomUUID()}`)]))
+  const pipes = new Map<string, LogPipe>()
+  try {
+    if (paths.size > 0) await run(['mkfifo', '-m', '600', ...paths.values()])
+    for (const [file, path] of paths) pipes.set(file, openLogPipe(file, path, uid))
+    return pipes
+  } catch (error) {
+    for (const { input } of pipes.values()) closeSync(input)
+    throw error
+  } finally {
+    for (const path of paths.values()) rmSync(path, { force: true })
+  }
+}
+
+function openLogPipe(logFile: string, path: string, uid: number): LogPipe {
   const opened: number[] = []
   const keep = (descriptor: number): number => {
     opened.push(descriptor)
@@ -38,8 +54,6 @@ export async function openLogPipe(logFile: string, folder: string, uid: number):
   } catch (error) {
     opened.forEach(closeSync)
     throw error
-  } finally {
-    rmSync(path, { force: true })
   }
 }
 
