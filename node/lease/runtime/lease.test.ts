@@ -155,3 +155,31 @@ test('a host remembers whether Ray started the last time; a job without Ray and 
   t.false(await afterStart(died))
   t.false(await afterStart(''))
 })
+
+test('a Ray on demand has no launcher until it is asked for, and then a timeout of its own', async (t) => {
+  const logDir = await mkdtemp(join(tmpdir(), 'swarm-lease-unit-'))
+  t.teardown(() => rm(logDir, { recursive: true }))
+  const program = (): SandboxProcess => ({ pid: 1, stdin: new PassThrough(), exited: new Promise(() => {}), kill() {} })
+  let launchers = 0
+  const privileged = {
+    level: 'full',
+    createSandbox: async () => {
+      await writeFile(join(logDir, 'ray.log'), 'swarm-launcher {"event": "open"}\n')
+      return program()
+    },
+    exec: async () => {
+      launchers++
+      return program()
+    },
+    destroy: async () => {}
+  } as unknown as Privileged
+  const ray = new RayLease({ privileged, environment: ENVIRONMENT, lastStartWorked: false }, 'a/1', () => {})
+  const place = { name: 'a', limits: leaseLimits(1000, 1), gpus: [], gpuCount: 0, workDir: '/', logDir }
+  await ray.prepare({ ...place, mayBeOnDemand: true })
+  await ray.startHead({ token: 'ab', headAddress: '100.64.255.1', provider: 'p', onDemand: true, timeoutMs: 10 })
+  t.is(launchers, 0)
+  const timedOut = { message: /^Ray did not start within/ }
+  await Promise.all([t.throwsAsync(ray.demand(), timedOut), t.throwsAsync(ray.demand(), timedOut)])
+  t.is(launchers, 1)
+  await ray.stop()
+})

@@ -22,8 +22,12 @@ def listen(host: str, port: str):
 
     server = _socket.socket()
     server.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
-    server.bind((host, int(port)))
-    server.listen()
+    try:
+        server.bind((host, int(port)))
+        server.listen()
+    except OSError:
+        # The job probably needs no Ray, and must not fail for it.
+        return None
     return server
 
 
