@@ -15,6 +15,17 @@ it(`${NEEDS} two providers start Ray at the program's ray.init, which sees both`
   t.regex(await run(t, TASKS_ON_ALL_NODES, '--nodes', '2'), /started before: False\n.*nodes: 2$/ms)
 })
 
+it(`${NEEDS} a task gets its runtime environment on each provider, whose agent for that starts on demand`, async (t) => {
+  const program = `
+import os, ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as On
+ray.init()
+read = ray.remote(runtime_env={"env_vars": {"WORD": "set"}})(lambda: os.environ["WORD"])
+print("words:", *ray.get([read.options(scheduling_strategy=On(node["NodeID"], False)).remote() for node in ray.nodes()]))
+`
+  t.regex(await run(t, program, '--nodes', '2'), /words: set set$/m)
+})
+
 it(`${NEEDS} any rank can start the cluster, also with a command of Ray in a child process`, async (t) => {
   const program = unguessable(`
 import os, subprocess

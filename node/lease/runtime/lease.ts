@@ -29,6 +29,7 @@ import { headArguments, ownClusterEnvironment, type RayNodeOptions, workerArgume
 import { openDashboard } from './ray/dashboard.ts'
 import {
   ambientVariables,
+  areHarmless,
   type Driver,
   type DriverExit,
   type DriverOptions,
@@ -302,7 +303,9 @@ export class RayLease {
       ...(start.perNode === true ? RANKS_ENVIRONMENT : {})
     }
     const launcher = this.#usesRay && !this.#launchesAhead ? await this.#launchLate(start.image) : sandbox
-    const line = `${JSON.stringify({ ...message, token: start.token, env, ...waitsFor(start) })}\n`
+    // Variables that Ray does not get reach its workers through a runtime environment.
+    const defersEnvAgent = this.#isManaged && areHarmless(start.env ?? {})
+    const line = `${JSON.stringify({ ...message, token: start.token, env, defersEnvAgent, ...waitsFor(start) })}\n`
     launcher.stdin.end(this.#usesRay ? line : lineWithoutRay(start, message))
     using _ = this.#startTimer(start, 'Ray')
     try {

@@ -195,6 +195,8 @@ export function sandboxEnvironment(environment: PythonEnvironment, root = ''): R
     RAY_local_fs_capacity_threshold: '1',
     // On a busy machine the raylet's helpers need more than the default of 30 s to start.
     RAY_agent_register_timeout_ms: '120000',
+    // The agent for runtime environments may start on demand. The raylet would try it only once a second.
+    RAY_agent_manager_retry_interval_ms: '100',
     // After its default of 60 s Ray kills a worker that is still starting, and `ray.init()` then waits for it forever.
     // A worker that crashes at its start is noticed only after this time too.
     RAY_worker_register_timeout_seconds: '600',

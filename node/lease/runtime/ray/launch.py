@@ -91,6 +91,7 @@ JOB_PYTHON = f"{VENV}/bin/python" if IS_MANAGED else sys.executable
 AGENT_STAND_IN = [sys.executable, *MANAGED_ONLY, f"{ROOT}/swarm/swarm/_agent.py", str(DASHBOARD_AGENT_AFTER_S)]
 # The flags of the raylet that contain the commands of its agents, and what is put before each command.
 AGENT_PREFIXES = {"--runtime_env_agent_command": NICE, "--dashboard_agent_command": [*NICE, *AGENT_STAND_IN]}
+ENV_AGENT_STAND_IN = [sys.executable, "-I", "-S", f"{ROOT}/swarm/_swarm_ray/env_agent.py"]
 # With `MAX_RAY_SLEEP_S` between two tries, this is a minute.
 SESSION_NAME_RETRIES = 1200
 # `ray` has further commands in these modules: `ray list`, `ray job` and `ray serve`. They would take as long to import
@@ -192,8 +193,10 @@ def has_work():
     return not os.stat(f"{ROOT}/work").st_mode & stat.S_ISVTX
 
 
-def raylet_argument(arg, delay):
+def raylet_argument(arg, delay, defers_env_agent):
     flag, _, command = arg.partition("=")
+    if flag == "--runtime_env_agent_command" and defers_env_agent:
+        return f"{flag}={shlex.join(ENV_AGENT_STAND_IN)} {command}"
     if flag in AGENT_PREFIXES:
         return f"{flag}={shlex.join([*delay, *AGENT_PREFIXES[flag]])} {command}"
     if flag == "--python_worker_command":
@@ -205,7 +208,7 @@ def delay_command(seconds):
     return ["/bin/sh", "-c", DELAY_SCRIPT, str(int(seconds / LOOK_EVERY_S))] if seconds > 0 else []
 
 
-def wrap_process_start(services, log_monitor, helpers_after_s, logs_after_s):
+def wrap_process_start(services, log_monitor, helpers_after_s, logs_after_s, defers_env_agent):
     """Wraps the function through which Ray starts all of its processes.
 
     The end of raylet and gcs_server is reported. The raylet starts one worker ahead, and its helpers can be delayed.
@@ -218,7 +221,7 @@ def wrap_process_start(services, log_monitor, helpers_after_s, logs_after_s):
             # Its pages for Ray Serve need the job's packages.
             raise DashboardSkipped([JOB_PYTHON, *command[1:]])
         if process_type == "raylet":
-            command = [raylet_argument(arg, delay_command(helpers_after_s)) for arg in command]
+            command = [raylet_argument(arg, delay_command(helpers_after_s), defers_env_agent) for arg in command]
             if ray_minor() >= AGENT_PORT_SINCE:
                 command += [arg for arg in sys.argv if arg.startswith(AGENT_PORT_FLAG)]
         if process_type == "log_monitor":
@@ -385,7 +388,7 @@ def run_ray(messages):
     message = json.loads(line)
     del line
     waits = (message.get("helpersAfterS", 0), message.get("logsAfterS", 0))
-    wrap_process_start(ray._private.services, log_monitor, *waits)
+    wrap_process_start(ray._private.services, log_monitor, *waits, message.get("defersEnvAgent", False))
     skip_servers(ray._private.node, message.get("dashboardPort"))
     os.environ.update(message.get("env", {}))
     if message.get("givesWay"):

@@ -27,6 +27,8 @@ export interface StartMessage {
   logsAfterS: number
   /** Whether Ray's processes run with SCHED_BATCH (see sched(7)), so that they do not interrupt the job's command. */
   givesWay: boolean
+  /** Whether the helper for runtime environments starts only on demand, whatever `helpersAfterS` says. */
+  defersEnvAgent?: boolean
   /** For a worker: the address of the head's GCS. Ray starts once it answers. */
   waitFor?: { host: string; port: number }
   /** For a head: the address of its GCS. The launcher reports `listening` once it answers. */
