@@ -4,6 +4,7 @@ import { testMirror } from '../../node/files/debian/_mirror.ts'
 import { testRegistry } from '../../node/files/images/_registry.ts'
 import { makeWheels, serveIndex } from '../../node/lease/environment/_index.ts'
 import { toolsImage } from '../local/_images.ts'
+import { TASKS_ON_ALL_NODES } from '../local/_unguessable.ts'
 import { limited } from './_limited.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
 import { output } from './command.ts'
@@ -24,11 +25,12 @@ for (const { title, before, flags, isShared } of PLACES)
   test(`${NEEDS} the node of a user runs a Ray job ${title}`, async (t) => {
     const lab = await siteOf(t).user('lab', { env: { SWARM_SANDBOX: 'auto' } })
     await output(lab.command([...before, 'swarm', 'start', '--detach', ...flags]))
-    await lab.write({ 'train.py': PROGRAM })
+    await lab.write({ 'train.py': PROGRAM, 'late.py': TASKS_ON_ALL_NODES })
     const printed = await lab.ok('run', '-y', ...flags, '--output', 'out', '--', 'python', 'train.py')
     t.regex(printed, /runs in \/work net:/)
     t.is(printed.includes(await output(['readlink', '/proc/self/ns/net'])), isShared)
     t.is(readFileSync(join(lab.place.project, 'out/lab/model.txt'), 'utf8'), 'trained')
+    t.regex(await lab.ok('run', '-y', ...flags, '--', 'python', 'late.py'), /started before: False\n.*nodes: 1$/ms)
   })
 
 test(`${NEEDS} the node of a user gives jobs requirements, Debian packages, volumes and images`, async (t) => {
