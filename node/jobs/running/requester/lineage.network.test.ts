@@ -218,3 +218,20 @@ test("naming an earlier job's dataset does not lift the rule of a later result i
   await node.datasetRules.apply('corpus')
   t.regex(await rulesOf(clinic, reading(at('out'))), RULE)
 })
+
+test('a rule finds a copy in a job that is stored as a patch, before and after its submission', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  const source = { dir: at('code') }
+  for (const name of 'abc') write({ [`code/${name}`]: randomBytes(2 ** 19) })
+  await rulesOf(clinic, { source })
+  write({ 'code/rows': RECORDS })
+  const planned = await submit(clinic, { source, confirm: true })
+  t.truthy(partsOf(node).files.get(planned)?.archiveParts)
+  rmSync(at('code/rows'))
+  await node.data.add('patients', at('lab/p'), 'mine')
+  t.like(await node.datasetRules.apply('patients'), [{ job: planned, isStopped: true }])
+  t.is(await rulesOf(clinic, { source }), '')
+  write({ 'code/rows': RECORDS })
+  t.regex(await rulesOf(clinic, { source }), RULE)
+})
