@@ -7,7 +7,10 @@ import type { DriverExit } from './driver.ts'
 
 /** The lease's preparation, as far as builds use it. */
 interface Preparation {
-  add: (stage: 'sources', step: { isWanted: () => boolean; run: () => Promise<void> }) => void
+  add: (
+    stage: 'sources',
+    step: { isWanted: () => boolean; run: () => Promise<void>; hasBuiltInWork: () => boolean }
+  ) => void
   tryRun: (command: {
     doing: string
     argv: string[]
@@ -49,6 +52,7 @@ export class LeaseSourceBuilds {
     })
     preparation.add('sources', {
       isWanted: () => this.lines.length > 0,
+      hasBuiltInWork: () => this.builder.hasUsedJobFiles,
       run: async () => await this.builder.install(this.lines, `${root}${Inside.environment}/bin/python`)
     })
   }

@@ -77,6 +77,8 @@ export class Layers {
   readonly #queue: BuildQueue
   readonly #timer: StepTimer
   readonly #bytecode: Bytecode
+  /** By lock. Finding them reads the file lists of all managed packages. */
+  readonly #replaced = new Map<Digest, string[]>()
   #base: Promise<Base> | undefined
   #useCount = 0
 
@@ -164,7 +166,9 @@ export class Layers {
       await this.#unmark(marks.filter((_, at) => this.#index.keysOf(lock)[at] !== key))
       await this.#index.touch(key)
       const path = this.#index.path(key)
-      const replaced = await replacedPaths(this.#options.environment, path)
+      const replaced = this.#replaced.get(lock) ?? (await replacedPaths(this.#options.environment, path))
+      if (this.#replaced.size >= MAX_LISTED) this.#replaced.clear()
+      this.#replaced.set(lock, replaced)
       return { path, replaced, wasBuilt, replacesRayPackages, release }
     } catch (error) {
       await release()

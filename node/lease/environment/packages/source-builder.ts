@@ -90,6 +90,8 @@ export class SourceBuilder {
   readonly changes: string[] = []
   /** The last lines of those builds. */
   readonly failures: string[] = []
+  /** False as long as all packages have come from the index, whose builds stay in the scratch directory. */
+  hasUsedJobFiles = false
   readonly #sandbox: BuildSandbox
   readonly #wheelsOnly = new Set<string>()
   readonly #skipped: string[] = []
@@ -112,6 +114,7 @@ export class SourceBuilder {
   /** Adds the packages that came with the job to every resolution. */
   async supply({ supplied = [], sdists = [] }: Terms): Promise<void> {
     this.#sdists = sdists
+    this.hasUsedJobFiles ||= supplied.length > 0
     for (const each of supplied) {
       if (each.kind === 'choice') await this.#choose(each)
       else this.#supplied.push(each)
@@ -220,6 +223,7 @@ export class SourceBuilder {
     const { indexed = [], local = [] } = Object.groupBy(lines, (line) =>
       /^[\w.-]+==/.test(line) ? 'indexed' : 'local'
     )
+    this.hasUsedJobFiles ||= local.length > 0
     const install = `${UV} pip install --quiet --no-deps --no-sources ${flags}`
     // A hash fixes the files of an index's packages, so only they go to the cache that is kept.
     const fromIndex = `${install} --reinstall --cache-dir built -r indexed.txt`

@@ -38,6 +38,8 @@ export interface PreparationStep {
   isWanted: (env: Variables) => boolean
   /** An error with `isFinal` fails the job. After any other, it may go to another provider. */
   run: (env: Variables) => Promise<void>
+  /** Whether it has built in the working directory. Default false. */
+  hasBuiltInWork?: () => boolean
 }
 
 export interface PreparationCommand {
@@ -91,7 +93,7 @@ export class LeasePreparation {
       if (step?.isWanted(env) !== true) continue
       signal.throwIfAborted()
       await timeStep(stage, async () => await withProgress(reportProgress, async () => await step.run(env)))
-      if (stage === 'sources' || stage === 'project') await this.tryRun({ doing: this.#doing, argv: markBuilt(root) })
+      if (step.hasBuiltInWork?.() === true) await this.tryRun({ doing: this.#doing, argv: markBuilt(root) })
     }
   }
 

@@ -59,6 +59,10 @@ export class LeaseProject implements PreparationStep {
     return decodeFields(env).project !== undefined
   }
 
+  hasBuiltInWork(): boolean {
+    return true
+  }
+
   async run(own: Record<string, string>): Promise<void> {
     const version = decodeFields(own).project?.version
     const versions = version ? Object.fromEntries(VERSION_VARIABLES.map((name) => [name, version])) : {}
