@@ -12,7 +12,6 @@ import { capitalised, plain } from '../format/text.ts'
 import { askAudience } from '../terminal/audience-question.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
-import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 
 const ANSWER_MS = 10 * 60_000
 
@@ -122,16 +121,11 @@ export async function confirmSecrets(
   found: readonly string[] = []
 ): Promise<void> {
   if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, found)
-  const { selectEntries } = await import('../../files/archive/select.ts')
-  const { passwordWarnings } = await import('../../files/archive/passwords.ts')
+  const { checkForPasswords } = await import('./password-check.ts')
   const warnings = new Set(found)
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
     const apart = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
-    // The node reports what cannot be packed.
-    const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without: apart }).catch(
-      () => undefined
-    )
-    for (const warning of await passwordWarnings(dir, selection?.entries ?? [])) warnings.add(warning)
+    for (const warning of await checkForPasswords(dir, apart)) warnings.add(warning)
   }
   for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
     const { imageWarnings } = await import('../../files/images/file/build.ts')
