@@ -30,7 +30,13 @@ const { runCommand } = await importEntry()
 await runCommand(argv, command === 'start')
 
 async function importEntry(): Promise<typeof import('./entry.ts')> {
-  if (needsCopy) return await (await import('./own-copy.ts')).importFromCopy()
+  if (needsCopy) {
+    const { importFromCopy, refreshCliBundle } = await import('./own-copy.ts')
+    const bundling = command === 'start' ? refreshCliBundle() : undefined
+    const entry = await importFromCopy()
+    await bundling
+    return entry
+  }
   const bundled = UNBUNDLED.has(command ?? '') ? undefined : findCliBundle(join(import.meta.dirname, '../../..'))
   if (bundled === undefined) return await import('./entry.ts')
   return (await import(pathToFileURL(bundled).href)) as typeof import('./entry.ts')
