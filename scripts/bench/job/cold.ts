@@ -16,7 +16,7 @@ import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import type { PythonEnvironment } from '../../../node/lease/environment/python.ts'
 import { leaseLimits, objectStoreBytes } from '../../../node/lease/sandbox/limits.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
-import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
@@ -133,7 +133,7 @@ function swarmRun({ folder, requester, providers: { length: nodes } }: BenchTest
     output,
     '-y'
   ]
-  const argv = [process.execPath, cliMain, 'run', ...flags, '--working-dir', workDir, '--', ...COMMAND]
+  const argv = [SWARM, 'run', ...flags, '--working-dir', workDir, '--', ...COMMAND]
   return { argv: inNamespace(requester.namespace, argv), env: testnetEnvironment(requester.env) }
 }
 

@@ -9,7 +9,7 @@ import { execa } from 'execa'
 import { clientPath } from '../../../node/python/_client-path.ts'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
-import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
@@ -49,7 +49,7 @@ export const bench: Bench = {
       writeFileSync(join(dir, 'empty.py'), '')
       writeFileSync(join(dir, 'call.py'), PROGRAM)
       for (let turn = 0; turn <= TURNS; turn++) {
-        const run = await timed(world, dir, [process.execPath, cliMain, 'run', '--yes', '--', 'python', 'empty.py'])
+        const run = await timed(world, dir, [SWARM, 'run', '--yes', '--', 'python', 'empty.py'])
         const call = await timed(world, dir, ['python3', 'call.py'])
         const [importMs = Number.NaN, callS = Number.NaN] = call.stdout.split(' ').map(Number)
         const name = turn === 0 ? 'first turn, not counted' : `turn ${turn} of ${TURNS}`

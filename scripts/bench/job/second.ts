@@ -13,7 +13,7 @@ import { createInterface } from 'node:readline'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import type { PythonEnvironment } from '../../../node/lease/environment/python.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
-import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
@@ -92,7 +92,7 @@ async function swarmRun(world: BenchTestnet, workDir: string, more: string[]): P
   const output = join(world.folder, 'results')
   const flags = ['--cpus', String(cpus().length), '--memory', `${MEMORY_MIB}MiB`, '--output', output, '-y', ...more]
   const program = ['python', 'prog.py', ...(more.length === 0 ? [] : ['plain'])]
-  const argv = [process.execPath, cliMain, 'run', ...flags, '--working-dir', workDir, '--', ...program]
+  const argv = [SWARM, 'run', ...flags, '--working-dir', workDir, '--', ...program]
   try {
     return await timed(inNamespace(world.requester.namespace, argv), workDir, testnetEnvironment(world.requester.env))
   } finally {

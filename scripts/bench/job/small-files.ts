@@ -10,7 +10,7 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
-import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import { type Bench, median } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
 
@@ -96,7 +96,7 @@ async function runRound(world: BenchTestnet, files: number): Promise<Round> {
   // Otherwise the sync of the result would write these files too.
   await shell('sync -f .')
   const flags = ['-y', '--ray', 'none', '--cpus', '1', '--memory', '1GiB', '--working-dir', 'project']
-  const argv = [process.execPath, cliMain, 'run', ...flags, '--output', 'results', '--', 'cp', '-r', 'in', 'out']
+  const argv = [SWARM, 'run', ...flags, '--output', 'results', '--', 'cp', '-r', 'in', 'out']
   const swarmS = await timed(inNamespace(requester.namespace, argv))
   await shell('diff -rq project/in results/*/out')
   const peakMib = [requester, ...world.providers].reduce((sum, node) => sum + peakMibOf(testnet.pid(node)), 0)

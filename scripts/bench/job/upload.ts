@@ -16,7 +16,7 @@ import { SETTLE_MS } from '../../../node/files/archive/pack-cache.ts'
 import { projectFile, writeProject } from '../../../node/files/transfer/upload/_projects.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { sentBytes } from '../../../testnet/local/_sent-bytes.ts'
-import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
 import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
@@ -112,7 +112,7 @@ async function swarm(
   args: string[],
   onOutput = (_: Buffer): void => {}
 ): Promise<void> {
-  const [file = '', ...rest] = inNamespace(requester.namespace, [process.execPath, cliMain, ...args])
+  const [file = '', ...rest] = inNamespace(requester.namespace, [SWARM, ...args])
   const env = testnetEnvironment(requester.env)
   const child = spawn(file, rest, { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: 300_000 })
   child.stdout.on('data', onOutput)
