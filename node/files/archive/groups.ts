@@ -46,7 +46,7 @@ export async function readGroups(file: string): Promise<GroupedArchive> {
 /** Writes an archive with the groups of `source` that `other` lacks. @throws Error if they have changed on the disk */
 export async function writeDifference(source: GroupedArchive, other: GroupedArchive, file: string): Promise<void> {
   await using base = await open(source.file)
-  await using patch = source.patchFile === undefined ? undefined : await open(source.patchFile, 'a+', 0o600)
+  await using patch = source.patchFile === undefined ? undefined : await open(source.patchFile)
   async function* blocks(): AsyncGenerator<Buffer> {
     yield FRAME_START
     for (const [digest, { at, length, isInPatch }] of source.groups) {

@@ -62,7 +62,7 @@ const MIN_BASE_BYTES = 1 << 20
 /** Assembling a larger one could take longer than a provider waits for its first bytes. */
 const MAX_BASE_BYTES = 1 << 30
 /** Once more than this share of a base was added or removed, the archive is written whole and becomes the next base. */
-const MAX_PATCH_SHARE = 1 / 8
+const MAX_CHANGED_SHARE = 1 / 8
 
 /** So often a folder is packed anew if a file in it changed while it was read. */
 const MAX_TRIES = 3
@@ -192,7 +192,7 @@ async function asPatch(
 ): Promise<PackedArchive['parts']> {
   const partialBytes = lengthOf(groups.filter(({ isInBase }) => !isInBase)) + FRAME_BYTES
   const removedBytes = base.blob.sizeBytes - lengthOf(groups.filter(({ isInBase }) => isInBase))
-  if (base.link === undefined || partialBytes + removedBytes > base.blob.sizeBytes * MAX_PATCH_SHARE) return undefined
+  if (base.link === undefined || partialBytes + removedBytes > base.blob.sizeBytes * MAX_CHANGED_SHARE) return undefined
   const [baseFile, file] = [join(into, `base-${randomUUID()}`), join(into, `patch-${randomUUID()}`)]
   try {
     await link(base.link, baseFile)

@@ -76,6 +76,8 @@ export class BlobServer {
     using _ = addAbortListener(this.#stopping.signal, () => stream.abort(new Error('this node is stopping')))
     try {
       await readFrames(stream, { maxBytes: MAX_REQUEST_BYTES, withinMs: REQUEST_MS }, async (frame) => {
+        // Finding a file can take long, if it has to be assembled.
+        onUse()
         await this.#answer(stream, client, frame)
         onUse()
       })

@@ -231,8 +231,8 @@ function diskBytesOf({ diskBytes, archiveBytes, patchBytes }: Tree): number {
   return diskBytes + archiveBytes + patchBytes
 }
 
-function archiveIn(folder: string, { groups }: Stored): GroupedArchive {
-  return { file: join(folder, 'archive'), patchFile: join(folder, 'patch'), groups }
+function archiveIn(folder: string, { groups, patchBytes }: Stored): GroupedArchive {
+  return { file: join(folder, 'archive'), ...(patchBytes > 0 && { patchFile: join(folder, 'patch') }), groups }
 }
 
 function listOf({ groups }: Stored): Buffer {

@@ -6,6 +6,7 @@ import type { Blob, Digest, JobId, PeerId } from '../../../../protocol/messages/
 import { openRanges } from '../../../core/disk/ranges.ts'
 import type { Metrics } from '../../../core/events/metrics.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
+import { ArchiveError } from '../../archive/errors.ts'
 import { PackCache } from '../../archive/pack-cache.ts'
 import { assemble, openPatched, type PatchFiles } from '../../archive/patch/patch-file.ts'
 import type { Access } from '../access.ts'
@@ -60,8 +61,8 @@ export class Uploader {
       try {
         await assemble(parts, archive, file)
       } catch (error) {
-        // If the base is damaged, the next job must not use it.
-        this.packCache.stop()
+        // The next job must not use a damaged base.
+        if (error instanceof ArchiveError) this.packCache.stop()
         await rm(file, { force: true })
         throw error
       }
