@@ -195,6 +195,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       buildCache,
       layers: options.layers,
       python,
+      emitWithoutJob: (event, fields) => options.emit({ event, ...fields }),
       onNote: (line) => files.notes.push(line)
     }),
     results: new LeaseResults({

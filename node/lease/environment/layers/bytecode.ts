@@ -48,6 +48,9 @@ export function compileCommand(source: string, target: string, cpus: number): st
   return `"$0" -I -W ignore -c '${COMPILE}' "\${0%/bin/*}" ${Math.ceil(cpus)} ${source} ${target}`
 }
 
+/** The store no longer has all files of an environment, as after a compiler that was interrupted. */
+class LostPackagesError extends Error {}
+
 export interface BytecodeOptions extends PipHost {
   index: LayerIndex
   /** The queue of builds. Only one at a time may change the store of packages. */
@@ -94,11 +97,21 @@ export class Bytecode {
     const { index, stopping } = this.#options
     const key = index.uncompiledKeyOf(lock)
     if (stopping.aborted || this.#failed.has(lock) || (await index.stamp(key)) === undefined) return
-    if ((await index.stamp(index.keyOf(lock))) === undefined) await this.#compileInTurn(lock, emit)
+    try {
+      if ((await index.stamp(index.keyOf(lock))) === undefined) await this.#compileInTurn(lock, emit)
+    } catch (error) {
+      // It could never get its bytecode, so the next job installs it again.
+      if (error instanceof LostPackagesError) await this.#removeUnlessUsed(key, async () => true)
+      throw error
+    }
+    await this.#removeUnlessUsed(key, async () => (await index.stamp(index.keyOf(lock))) !== undefined)
+  }
+
+  async #removeUnlessUsed(key: string, isDue: () => Promise<boolean>): Promise<void> {
+    const { index } = this.#options
     const doomed = join(index.dir, `.compiling-${process.pid}-${key}`)
     await index.exclusively(async () => {
-      const isReplaced = (await index.stamp(index.keyOf(lock))) !== undefined
-      if (isReplaced && !(await index.inUse()).has(key)) await index.moveAway(key, doomed)
+      if ((await isDue()) && !(await index.inUse()).has(key)) await index.moveAway(key, doomed)
     })
     // Deleting takes a second, for which no job should have to wait.
     await rm(doomed, { recursive: true, force: true })
@@ -124,7 +137,7 @@ export class Bytecode {
       // The queue's files do not name the lock, since that would hold up its deletion.
       await this.#queue.run(randomUUID(), work, signal, () => {})
     } catch (error) {
-      if ((await index.stamp(key)) !== undefined) this.#failed.add(lock)
+      if (!(error instanceof LostPackagesError) && (await index.stamp(key)) !== undefined) this.#failed.add(lock)
       throw error
     }
   }
@@ -178,7 +191,7 @@ exec nice -n 19 ${compileCommand(quoted(sources), '$BUILD/bytecode', cpus)}`
     const key = index.keyOf(stamp.lock)
     const packages = await packagesOf(store, stamp)
     const ownBytes = await store.link(packages, draft)
-    if (ownBytes === undefined) throw new Error('cached packages have lost files')
+    if (ownBytes === undefined) throw new LostPackagesError('cached packages have lost files')
     await syncTree(draft)
     const sizeBytes = packages.reduce((sum, each) => sum + each.sizeBytes, ownBytes)
     const sizes = Object.fromEntries(packages.map((each) => [each.key, each.sizeBytes]))
@@ -198,6 +211,6 @@ async function packagesOf(
   { packages = {} }: Pick<LayerStamp, 'packages'>
 ): Promise<StoredPackage[]> {
   const found = await store.findAll(Object.keys(packages))
-  if (found === undefined) throw new Error('a package is no longer in the cache')
+  if (found === undefined) throw new LostPackagesError('a package is no longer in the cache')
   return found
 }

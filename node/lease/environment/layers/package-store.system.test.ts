@@ -1,6 +1,16 @@
 /** Environments that share packages equal those that pip installs afresh, and `du` agrees with their accounts. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync
+} from 'node:fs'
 import { watch } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -118,6 +128,19 @@ it(`after packages are added, changed and removed, an environment equals a fresh
   t.is(shared.length, 2, 'source and bytecode')
   for (const path of shared)
     t.like(statSync(join(second.site, path)), { ino: statSync(join(first.site, path)).ino, uid: 0 })
+})
+
+it(`an environment whose compiler was interrupted is installed again, and gets its bytecode ${NEEDS}`, async (t) => {
+  const { use, build, layers, dir } = await host(t, { 'one-1': { 'one.py': '1' } })
+  const first = await use('one')
+  await first.release()
+  // The compiler has added a file to the package, but has not counted it.
+  const [prefix = ''] = globSync('packages/*/prefix', { cwd: dir })
+  writeFileSync(join(dir, prefix, 'half.pyc'), '')
+  const events: string[] = []
+  await layers.compile(first.lock, (event) => void events.push(event))
+  t.deepEqual(events, ['environment:not-compiled'])
+  t.is(globSync('__pycache__/one.*.pyc', { cwd: (await build('one')).site }).length, 1)
 })
 
 it(`a rebuilt wheel and a damaged package are installed again, and conflicts are errors ${NEEDS}`, async (t) => {

@@ -41,6 +41,8 @@ export interface LeaseEnvironmentOptions
   onPreparing?: LeaseContext['onPreparing']
   /** Receives notices about the packages for the user, before the program starts. */
   onNote?: (line: string) => void
+  /** For the compiler's events. It outlasts the job, whose events may have been deleted by then. */
+  emitWithoutJob?: LeaseContext['emit']
 }
 
 interface FoundLock extends Partial<Resolution> {
@@ -153,7 +155,7 @@ export class LeaseEnvironment {
   }
 
   async #make(layers: Layers | undefined): Promise<void> {
-    const { info, name, emit, signal } = this.#options
+    const { info, name, emit, emitWithoutJob = () => {}, signal } = this.#options
     const { requirements, driver, indexes = {}, gpus, gpuVersions, packageSketch } = info() ?? {}
     if (requirements === undefined) {
       this.#lock.resolve('')
@@ -170,7 +172,7 @@ export class LeaseEnvironment {
     }
     const use = async (lock: string, stop = signal): Promise<UsedLayer> => {
       this.#used = await layers.use({ ...want, lock }, this.#emit, stop)
-      this.#compile = () => void layers.compile(lock, emit)
+      this.#compile = () => void layers.compile(lock, emitWithoutJob)
       return this.#used
     }
     check(splitLock(first.lock).lock)
