@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { execa } from 'execa'
 import { pipSettings } from '../../../node/lease/environment/packages/pip-settings.ts'
 import { uvEnvironment } from '../../../node/lease/environment/packages/uv.ts'
-import { cliMain, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { startNode, tempFolders } from '../node-process.ts'
 import { managedEnvironment, missingForBuilds } from './environment-fixture.ts'
@@ -23,7 +23,7 @@ const TIMEOUT_MS = 15 * 60_000
 const DEPENDENCIES =
   'hydra-core==1.3.2 datasets fastapi ipykernel matplotlib optuna pandas pytest rich scikit-learn seaborn sphinx uvicorn'
 const IMPORTS = 'hydra, matplotlib.figure, pandas, sklearn.linear_model'
-const SWARM_RUN = [process.execPath, cliMain, 'run', '--yes', '--cpus', '1', '--memory', '2GB', '--']
+const SWARM_RUN = [SWARM, 'run', '--yes', '--cpus', '1', '--memory', '2GB', '--']
 
 type Variables = Record<string, string>
 

@@ -4,7 +4,7 @@ import { basename } from 'node:path'
 import { DEFAULT_PYTHON } from '../versions.ts'
 import { NO_SETS, type ProjectFile } from './declared.ts'
 import { safeReason } from './fetch/downloads.ts'
-import { ExportCache } from './fetch/export-cache.ts'
+import { openExportCache } from './fetch/export-cache.ts'
 import { runUv, type UvRun } from './fetch/local-uv.ts'
 import { holds, MACHINES } from './machines.ts'
 import { packagesOfPylock } from './pylock-file.ts'
@@ -28,7 +28,7 @@ export interface LockFacts {
 /** Replaces the packages that Swarm has read from `uv.lock` with those that uv exports. They stay if uv cannot. */
 export async function withUvExport(file: ProjectFile, { python, paths }: LockFacts, run: UvRun): Promise<ProjectFile> {
   const args = [...EXPORT, ...FROZEN, '--no-emit-project', '--no-default-groups', ...setFlags(file)]
-  const cache = await ExportCache.open(args, paths, run)
+  const cache = await openExportCache(args, paths, run)
   const [{ stdout, problem }, doubt]: [{ stdout: string; problem?: string }, Doubt] =
     cache.stdout !== undefined
       ? [{ stdout: cache.stdout }, {}]

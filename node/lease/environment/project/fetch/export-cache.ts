@@ -3,18 +3,15 @@
  * Contents count, and not modification times.
  */
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
-import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
-import { replaceFile } from '../../../../core/disk/replace-file.ts'
-import { cacheFolder, homeFolder } from '../../../../core/disk/user-folders.ts'
-import { readJson } from '../../../../core/text/json.ts'
+import { CacheEntry } from '../../../../core/cache-entry.ts'
+import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import { findEnvironment } from '../../environment.ts'
 import { digestOfText } from '../../layer-names.ts'
 import type { UvRun } from './local-uv.ts'
 
-const KEPT_MS = 30 * 24 * 3_600_000
 /** uv reads these in a project's directory, and in those above it. */
 const PROJECT_FILES = ['pyproject.toml', 'uv.toml', 'uv.lock']
 /** With these, uv reads or runs in other places than the usual ones. */
@@ -30,44 +27,28 @@ const Pyproject = z.object({
     .prefault({})
 })
 
-export class ExportCache {
+export interface ExportCache {
   /** Undefined if uv has to be asked. */
-  readonly stdout: string | undefined
-  readonly #file: string
-  readonly #inputs: string | undefined
-  readonly #readInputs: () => Promise<string | undefined>
+  stdout: string | undefined
+  /** Keeps nothing if a file was edited while uv ran. */
+  keep: (stdout: string) => Promise<void>
+}
 
-  private constructor(file: string, read: () => Promise<string | undefined>, inputs?: string, stdout?: string) {
-    this.#file = file
-    this.#readInputs = read
-    this.#inputs = inputs
-    this.stdout = stdout
+/** @param paths those of the lock's packages and indexes on this machine */
+export async function openExportCache(
+  args: readonly string[],
+  paths: readonly string[],
+  run: UvRun
+): Promise<ExportCache> {
+  const entry = new CacheEntry('uv-exports', [resolve(run.cwd), args], Entry, run.env)
+  const readInputs = async (): Promise<string | undefined> => await digestOfInputs(paths, run).catch(() => undefined)
+  const [inputs, known] = await Promise.all([readInputs(), entry.read()])
+  const cached = known?.inputs === inputs ? known?.stdout : undefined
+  const keep = async (stdout: string): Promise<void> => {
+    if (cached === undefined && inputs !== undefined && inputs === (await readInputs()))
+      await entry.write({ inputs, stdout })
   }
-
-  /** @param paths those of the lock's packages and indexes on this machine */
-  static async open(args: readonly string[], paths: readonly string[], run: UvRun): Promise<ExportCache> {
-    const name = digestOfText(JSON.stringify([resolve(run.cwd), args]))
-    const file = join(cacheFolder(run.env), 'swarm', 'uv-exports', `${name}.json`)
-    const read = async (): Promise<string | undefined> => await digestOfInputs(paths, run).catch(() => undefined)
-    const inputs = await read()
-    const { data } = Entry.safeParse(await readJson(file).catch(() => undefined))
-    return new ExportCache(file, read, inputs, data?.inputs === inputs ? data?.stdout : undefined)
-  }
-
-  /** Keeps nothing if a file was edited while uv ran. A cache that cannot be written only costs time. */
-  async keep(stdout: string): Promise<void> {
-    const inputs = this.#inputs
-    if (this.stdout !== undefined || inputs === undefined || inputs !== (await this.#readInputs())) return
-    await this.#write({ inputs, stdout }).catch(() => {})
-  }
-
-  async #write(entry: z.infer<typeof Entry>): Promise<void> {
-    const dir = dirname(this.#file)
-    await mkdir(dir, { recursive: true, mode: 0o700 })
-    await replaceFile(this.#file, JSON.stringify(entry), { isDurable: false })
-    for (const name of await readdir(dir))
-      if (Date.now() - (await stat(join(dir, name))).mtimeMs > KEPT_MS) await rm(join(dir, name), { force: true })
-  }
+  return { stdout: cached, keep }
 }
 
 /** Undefined, or rejects, if not all inputs are known: a build backend can read any file, and so can a local index. */
