@@ -26,6 +26,17 @@ print("words:", *ray.get([read.options(scheduling_strategy=On(node["NodeID"], Fa
   t.regex(await run(t, program, '--nodes', '2'), /words: set set$/m)
 })
 
+it(`${NEEDS} Ray starts with its object store on disk if the program has filled /dev/shm`, async (t) => {
+  const program = unguessable(`
+import os, shutil
+with open("/dev/shm/batches", "wb") as file:
+    os.posix_fallocate(file.fileno(), 0, shutil.disk_usage("/dev/shm").free - 2**20)
+import ray
+print("bytes:", ray.get(ray.remote(lambda data: len(data)).remote(ray.put(bytes(20_000_000)))))
+`)
+  t.regex(await run(t, program), /bytes: 20000000$/m)
+})
+
 it(`${NEEDS} any rank can start the cluster, also with a command of Ray in a child process`, async (t) => {
   const program = unguessable(`
 import os, subprocess

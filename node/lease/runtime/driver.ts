@@ -117,6 +117,9 @@ const IMPATIENCE: Readonly<Record<string, string>> = {
   RAY_py_gcs_connect_timeout_s: '10'
 }
 
+/** A client without Swarm's hooks starts Ray by connecting, and may then find a GCS that has no session yet. */
+const PATIENCE_ON_DEMAND: Readonly<Record<string, string>> = { RAY_NUM_REDIS_GET_RETRIES: '4' }
+
 /**
  * How to start the program in its sandbox. If some of its variables are missing in Ray's own processes, its actors get
  * them through the job config, which Ray reads from RAY_JOB_CONFIG_JSON_ENV_VAR. That has a price: workers that were
@@ -159,7 +162,7 @@ export function driverSpec(
       ...(hasCluster ? IMPATIENCE : {}),
       ...base,
       ...(options.waitsForRay === true ? { SWARM_WAITS_FOR_RAY: '1' } : {}),
-      ...(options.demandsRay === true ? { SWARM_WAITS_FOR_RAY: 'on-demand' } : {}),
+      ...(options.demandsRay === true ? { SWARM_WAITS_FOR_RAY: 'on-demand', ...PATIENCE_ON_DEMAND } : {}),
       ...options.own,
       ...own,
       ...(hasCluster ? cluster : {}),

@@ -348,9 +348,10 @@ def fork_log_monitor():
 
 
 def store_arguments(args):
-    """Puts Ray's object store on disk if /dev/shm is the host's and is too small, as in most containers."""
-    if not ROOT:
-        return []
+    """Puts Ray's object store on disk if /dev/shm has no room for it, since Ray would refuse to start a large one.
+
+    Most containers have a small /dev/shm, and a program may have filled it before Ray starts on demand.
+    """
     size = next(int(arg.partition("=")[2]) for arg in args if arg.startswith("--object-store-memory="))
     with contextlib.suppress(OSError):
         space = os.statvfs(f"{ROOT}/dev/shm")
