@@ -199,14 +199,15 @@ export class PackageLocks {
     text: string,
     resolved: boolean,
     architectures: readonly string[] = [],
-    changes: readonly string[] = []
+    changes: readonly string[] = [],
+    at: number = this.#options.wallMs()
   ): Promise<void> {
-    const { index, wallMs, onChange } = this.#options
+    const { index, onChange } = this.#options
     const lock = digestOfText(text)
     const known = await index.known(digest)
     const isKnown = known !== undefined && this.#isFresh(known.at) && (known.lock === lock || known.resolved)
     if (isKnown && (known.resolved || !resolved) && architectures.length === 0) return
-    await index.remember(digest, { lock, resolved, architectures, changes, at: wallMs() }, text)
+    await index.remember(digest, { lock, resolved, architectures, changes, at }, text)
     const all = await index.allKnown()
     for (const old of all.sort((a, b) => b.at - a.at).slice(MAX_REMEMBERED)) await index.forget(old.id)
     if (await this.#isBuilt(lock)) onChange()
@@ -227,7 +228,8 @@ export class PackageLocks {
     const lock = known !== undefined && this.#isFresh(known.at) ? await index.lockText(known.lock) : undefined
     if (lock !== undefined) {
       const builds = known?.builds ?? []
-      await this.remember(digest, lock, builds.length === 0)
+      // It expires with the project's answer, so that the owner's constraints are applied again as usual.
+      await this.remember(digest, lock, builds.length === 0, [], [], known?.at)
       return { lock: joinLock(lock, builds), changes: [], ...(builds.length > 0 && { isUntried: true }) }
     }
     const found = await this.#resolveOnce({ ...file, isExact: true }, emit, signal)
