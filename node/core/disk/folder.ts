@@ -97,3 +97,8 @@ async function isFolder(path: string): Promise<boolean> {
     () => false
   )
 }
+
+/** A folder and all those above it, the nearest first. */
+export function withParents(dir: string): string[] {
+  return dirname(dir) === dir ? [dir] : [dir, ...withParents(dirname(dir))]
+}

@@ -8,7 +8,7 @@ import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 import { digestOfGroups } from './patch/archive-digest.ts'
 import { shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
-import { groupListOf, lengthOf } from './patch/group-list.ts'
+import { archiveBytesOf, groupListOf, lengthOf } from './patch/group-list.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
 import { BaseArchive, EarlierArchive, GroupFile, type PackCache, type PackedGroup } from './pack-cache.ts'
 import { GroupPacker } from './pack-groups.ts'
@@ -55,7 +55,6 @@ export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'm
 }
 
 const WRITE_BYTES = 1 << 20
-const FRAME_BYTES = FRAME_START.length + FRAME_END.length
 
 /** A smaller archive is written and verified in a few milliseconds. */
 const MIN_BASE_BYTES = 1 << 20
@@ -118,7 +117,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
       if (packedBytes > maxBytes) throw tooLarge(dir, entries, maxBytes)
     }
     await write(source(), partial, signal, check)
-    const sizeBytes = lengthOf(packer.groups) + FRAME_BYTES
+    const sizeBytes = archiveBytesOf(packer.groups)
     check(sizeBytes)
     const { maxUnpackedBytes } = limitsFor(sizeBytes)
     if (written.bytes > maxUnpackedBytes) throw tooLarge(dir, entries, maxUnpackedBytes, 'unpacks')
@@ -190,7 +189,7 @@ async function asPatch(
   base: BaseArchive,
   into: string
 ): Promise<PackedArchive['parts']> {
-  const partialBytes = lengthOf(groups.filter(({ isInBase }) => !isInBase)) + FRAME_BYTES
+  const partialBytes = archiveBytesOf(groups.filter(({ isInBase }) => !isInBase))
   const removedBytes = base.blob.sizeBytes - lengthOf(groups.filter(({ isInBase }) => isInBase))
   if (base.link === undefined || partialBytes + removedBytes > base.blob.sizeBytes * MAX_CHANGED_SHARE) return undefined
   const [baseFile, file] = [join(into, `base-${randomUUID()}`), join(into, `patch-${randomUUID()}`)]

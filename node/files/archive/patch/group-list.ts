@@ -2,6 +2,8 @@
  * The group list of an archive has a row for each group: its length in 4 bytes, and its SHA-256. So the SHA-256 of the list
  * identifies the archive too, and can be verified without reading the groups that were verified before.
  */
+import { FRAME_END, FRAME_START } from '../segments.ts'
+
 export const GROUP_ROW_BYTES = 36
 
 export interface ListedGroup {
@@ -28,4 +30,9 @@ export function groupsIn(list: Buffer): ListedGroup[] {
 
 export function lengthOf(parts: ReadonlyArray<{ length: number }>): number {
   return parts.reduce((sum, { length }) => sum + length, 0)
+}
+
+/** The size of the archive that has these groups. */
+export function archiveBytesOf(groups: readonly ListedGroup[]): number {
+  return FRAME_START.length + lengthOf(groups) + FRAME_END.length
 }

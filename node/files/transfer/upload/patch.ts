@@ -6,8 +6,14 @@ import { hash } from 'node:crypto'
 import { appendFile } from 'node:fs/promises'
 import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
 import { piecesOf, type RangeReader } from '../../../core/disk/ranges.ts'
-import { GROUP_ROW_BYTES, groupsIn, lengthOf, type ListedGroup } from '../../archive/patch/group-list.ts'
-import { FRAME_END, FRAME_START } from '../../archive/segments.ts'
+import {
+  archiveBytesOf,
+  GROUP_ROW_BYTES,
+  groupsIn,
+  lengthOf,
+  type ListedGroup
+} from '../../archive/patch/group-list.ts'
+import { FRAME_START } from '../../archive/segments.ts'
 import { Bitfield } from '../../blob/bitfield.ts'
 import { type Channel, receiveListing, SENT_PIECE_BYTES, sendListing, wantedOf } from './difference.ts'
 
@@ -29,8 +35,7 @@ export async function receiveGroupList(
 ): Promise<ListedGroup[]> {
   const list = await receiveListing(channel, Buffer.concat(known))
   const groups = groupsIn(list)
-  const sizeBytes = FRAME_START.length + lengthOf(groups) + FRAME_END.length
-  if (hash('sha256', list) !== signed.groupList || sizeBytes !== signed.archive.sizeBytes)
+  if (hash('sha256', list) !== signed.groupList || archiveBytesOf(groups) !== signed.archive.sizeBytes)
     throw new Error('the group list is not that of the award')
   return groups
 }

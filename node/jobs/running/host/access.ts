@@ -71,6 +71,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   }
   const replacement = replacementNumber(commit?.members ?? [], self)
   const isElastic = (commit?.minNodes ?? 0) > 0
+  const allMembersHave = (feature: Feature): boolean =>
+    commit?.members.every(({ grant }) => grant.body.versions.features?.includes(feature)) === true
   // A replacement would have to learn whether Ray runs, and may be an older provider.
   const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes)
   return {
@@ -100,12 +102,9 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     refusesAttach: state.provider.live.settings?.attach === false,
     joinsTrainings:
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,
-    buildsSources:
-      commit?.members.every(({ grant }) => grant.body.versions.features?.includes(Feature.sourceBuilds)) === true,
+    buildsSources: allMembersHave(Feature.sourceBuilds),
     mayDeferRay,
-    defersRay:
-      mayDeferRay &&
-      commit?.members.every(({ grant }) => grant.body.versions.features?.includes(Feature.rayOnDemand)) === true,
+    defersRay: mayDeferRay && allMembersHave(Feature.rayOnDemand),
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,
     storage,

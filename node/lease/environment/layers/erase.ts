@@ -1,12 +1,12 @@
 /** Deletes the environments of a lock for all Python versions. `layer-index.ts` describes the files. */
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
 import { valueIn } from '../../../core/text/json.ts'
+import { until } from '../../../machine/privileged/host/wait.ts'
 import { type KnownLock, LayerIndex } from './layer-index.ts'
 import { DIGEST_PATTERN } from '../../../../protocol/messages/shape.ts'
 
@@ -74,11 +74,8 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
 
 /** A compiler notices that its environment is gone, and then deletes its own files. */
 async function compilerEnds(dir: string, lock: Digest): Promise<boolean> {
-  for (let waitedMs = 0; waitedMs < LOCK_WAIT_MS; waitedMs += POLL_MS) {
-    if (!(await namesIn(dir)).some((name) => name.startsWith('.compiling-') && name.includes(lock))) return true
-    await delay(POLL_MS)
-  }
-  return false
+  const isOfCompiler = (name: string): boolean => name.startsWith('.compiling-') && name.includes(lock)
+  return await until(async () => !(await namesIn(dir)).some(isOfCompiler), LOCK_WAIT_MS, POLL_MS)
 }
 
 async function eraseWheels(index: LayerIndex, lock: Digest): Promise<void> {

@@ -25,6 +25,7 @@ import { PackageStore, type StoredPackage } from './package-store.ts'
 import type { PipHost } from '../packages/pip.ts'
 import { parseLock, parseRequirements } from '../packages/requirements.ts'
 import { replacedPaths } from './replaced.ts'
+import { RecentMap } from '../../../core/recent-map.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import { type EmitStep, StepTimer } from '../step-timer.ts'
 import { isSetupKey, SetupResults } from './setup-results.ts'
@@ -78,7 +79,7 @@ export class Layers {
   readonly #timer: StepTimer
   readonly #bytecode: Bytecode
   /** By lock. Finding them reads the file lists of all managed packages. */
-  readonly #replaced = new Map<Digest, string[]>()
+  readonly #replaced = new RecentMap<Digest, string[]>(MAX_LISTED)
   #base: Promise<Base> | undefined
   #useCount = 0
 
@@ -167,7 +168,6 @@ export class Layers {
       await this.#index.touch(key)
       const path = this.#index.path(key)
       const replaced = this.#replaced.get(lock) ?? (await replacedPaths(this.#options.environment, path))
-      if (this.#replaced.size >= MAX_LISTED) this.#replaced.clear()
       this.#replaced.set(lock, replaced)
       return { path, replaced, wasBuilt, replacesRayPackages, release }
     } catch (error) {

@@ -1,6 +1,7 @@
 /** The version of Python that a project asks for. */
 import { existsSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
+import { withParents } from '../../../core/disk/folder.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
 import { acceptsPython, pythonWithin } from './machines.ts'
@@ -26,8 +27,7 @@ export interface ProjectPython {
 
 /** The folder, and those above it up to the root of its git repository. */
 export function projectFolders(dir: string): string[] {
-  const above = (at: string): string[] => (dirname(at) === at ? [at] : [at, ...above(dirname(at))])
-  const folders = above(dir)
+  const folders = withParents(dir)
   return folders.slice(0, Math.max(1, folders.findIndex((folder) => existsSync(join(folder, '.git'))) + 1))
 }
 

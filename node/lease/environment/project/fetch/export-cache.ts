@@ -3,10 +3,11 @@
  * Contents count, and not modification times.
  */
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { delimiter, join, resolve } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { CacheEntry } from '../../../../core/cache-entry.ts'
+import { withParents } from '../../../../core/disk/folder.ts'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import { findEnvironment } from '../../environment.ts'
 import { digestOfText } from '../../layer-names.ts'
@@ -79,10 +80,6 @@ function membersOf(dir: string): string[] {
 function pyprojectIn(dir: string): z.infer<typeof Pyproject> | undefined {
   const file = join(dir, 'pyproject.toml')
   return existsSync(file) ? Pyproject.parse(parseToml(readFileSync(file, 'utf8'))) : undefined
-}
-
-function withParents(dir: string): string[] {
-  return dirname(dir) === dir ? [dir] : [dir, ...withParents(dirname(dir))]
 }
 
 /** The user's and the system's settings. */
