@@ -16,7 +16,7 @@ const UNCOMPARED_ROUTES: Readonly<Record<string, string>> = {
 }
 
 /** Fields that change by themselves. */
-const MEASURED = /^\/v1\/(?:status\.(?:joining|reach|alerts)|studies\.studies\.\d+\.version)/
+const MEASURED = /^\/v1\/(?:status\.(?:joining|reach|alerts)|(?:studies\.studies|services\.services)\.\d+\.version)/
 
 /** A line for each value. */
 export async function stateOf({ dir, request }: Fixture): Promise<Set<string>> {
