@@ -157,11 +157,6 @@ export const JobSchema = z.object({
   leftOut: z.array(z.string()).optional().describe('what is missing from the results that it waited for')
 })
 
-export const JobsSchema = z.object({
-  jobs: z.array(JobSchema),
-  next: z.string().optional().describe('set if older jobs match too: pass it as `before` for the next page')
-})
-
 /** A line of the event log. Events have more fields of their own. */
 export const EventSchema: z.ZodType<LogEvent> = z.looseObject({
   event: z.string(),

@@ -25,7 +25,6 @@ import type {
   FunnelSchema,
   JobNetworkSchema,
   JobSchema,
-  JobsSchema,
   MemberSchema,
   ProgressSchema,
   ReceiptSchema,
@@ -222,7 +221,11 @@ export interface JobQuery {
 }
 
 /** A page of jobs, newest first. */
-export type JobPage = z.infer<typeof JobsSchema>
+export interface JobPage {
+  jobs: JobView[]
+  /** Set if older jobs match too. */
+  next?: string | undefined
+}
 
 /** A step of a run and how long it took. protocol/README.md, section 12, lists the steps. */
 export type Span = z.infer<typeof SpanSchema>

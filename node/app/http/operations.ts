@@ -7,6 +7,7 @@ import * as jobs from '../schema/jobs.ts'
 import * as people from '../schema/people.ts'
 import { VolumesSchema } from '../../jobs/volumes/schema.ts'
 import { RepeatedSchema, RunningSchema, WARNINGS } from '../schema/run.ts'
+import { JobsSchema } from '../schema/job-list.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
 import { TrustSchema } from '../../jobs/trust/schema.ts'
@@ -16,7 +17,6 @@ import {
   EventSchema,
   ForecastSchema,
   JobSchema,
-  JobsSchema,
   ReceiptsSchema,
   ResultSchema,
   TimelineSchema,
