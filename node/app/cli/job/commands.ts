@@ -14,8 +14,10 @@ const manage = () => import('./manage.ts')
 
 export function asList(command: Command): Command {
   return command
+    .argument('[workload]', 'list the jobs of this service, map, study or pipeline')
     .option('-a, --all', 'list all jobs, not only recent ones')
-    .option('-n, --limit <N>', 'maximum number of jobs (default: 20)')
+    .option('--flat', 'list the jobs of services, maps, studies and pipelines one by one')
+    .option('-n, --limit <N>', 'maximum number of rows (default: 20)')
     .option('--state <STATE,…>', 'filter by state: running, ended, succeeded, stopped, active, failed, …')
     .option('--since <TIME>', 'only jobs submitted within this time, like 12h or 7d')
     .option('--name <NAME>', 'filter by name')
