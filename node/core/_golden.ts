@@ -70,8 +70,10 @@ export function commandsOf(command: Command, path: string): string[] {
   )
   // An argument that takes several values takes one too.
   const single = places.map((place) => place.replace('…', ''))
+  // Optional arguments can be left out.
+  const needed = places.filter((place) => place.startsWith('<>'))
   return [
-    ...new Set([places, single].map((each) => `${path} ${each.join(' ')}`.trimEnd())),
+    ...new Set([places, single, needed].map((each) => `${path} ${each.join(' ')}`.trimEnd())),
     ...command.options.flatMap(({ short, long, required, optional }) =>
       [short, long].flatMap((flag) =>
         flag === undefined ? [] : `${path} ${flag}${required ? ' <>' : optional ? ' []' : ''}`
