@@ -15,6 +15,8 @@ export const NodeErrorCode = {
   syncRefused: 'ERR_SYNC_REFUSED',
   volumeRefused: 'ERR_VOLUME_REFUSED',
   volumeUnknown: 'ERR_VOLUME_UNKNOWN',
+  machineUnknown: 'ERR_MACHINE_UNKNOWN',
+  machineKept: 'ERR_MACHINE_KEPT',
   sourceMissing: 'ERR_SOURCE_MISSING',
   outputBlocked: 'ERR_OUTPUT_BLOCKED',
   diskFull: 'ERR_DISK_FULL',

@@ -45,7 +45,7 @@ import { keepAnnouncing } from './running/announcing.ts'
 import { watchClocks } from './running/clock-watch.ts'
 import { PathFollower } from './running/path-follower.ts'
 import type { ProviderSide } from './running/provider-side.ts'
-import { RunningNode } from './running/running-node.ts'
+import { INSTALLED_FRESH_MS, RunningNode } from './running/running-node.ts'
 import { providerSettings } from './running/host/settings.ts'
 import { ownSpans } from './running/requester/event-history.ts'
 import { UsageFollower } from './running/usage-follower.ts'
@@ -59,6 +59,7 @@ import { admitQuestion } from './pool/needed.ts'
 import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
 import { admitRefund, askRefund } from './wallet/refund-request.ts'
+import { openMachines } from './machines/open.ts'
 import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
 export interface CreateNodeOptions {
@@ -185,6 +186,21 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ...{ stateOf, report, events, measured, now }
   })
   cleanup.defer(() => trust.close())
+  const assembled = Promise.withResolvers<RunningNode>()
+  const { machines, reporter } = openMachines({
+    ...parts,
+    people,
+    members,
+    isBanned,
+    async state() {
+      const node = await assembled.promise
+      const status = await node.status(INSTALLED_FRESH_MS)
+      const isGuest = made.projectKey !== undefined
+      return { status, live: stateOf().provider.live, notOffered: node.provider.notOfferedCode, isGuest }
+    },
+    earnings: async () => await (await assembled.promise).bills.earnings(),
+    now
+  })
   const server = new TransferServer({
     ...parts,
     measure: async (from) => hosting.measure(from),
@@ -197,6 +213,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       admitRefund(parts, key, from) ??
       projects.admit(key, from) ??
       members.admit(key) ??
+      reporter.admit(key, from) ??
       people.admit(key, from) ??
       (await invited.admit(key, from)),
     letsIn: () => stateOf().provider.live.settings?.attach ?? config.attach,
@@ -257,12 +274,16 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
     ...{ audit, tokens, ownerLink, poolRole },
     limit,
+    machines,
     trust,
     stopping: new AbortController(),
     data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets, parts.pinnedSets),
     teardown: async () => await teardown.disposeAsync()
   })
   ready.provider = node.provider
+  assembled.resolve(node)
+  machines.start()
+  teardown.defer(async () => await machines.close())
   teardown.defer(keepAnnouncing(node, parts, overrides.host === undefined))
   alerts.start(async () => await node.facts())
   teardown.defer(() => alerts.stop())

@@ -14,6 +14,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
     ['refused-steps.yaml', NO_FRIEND]
   ],
   cancel: [['--all each other', /other/]],
+  machines: [[`${PEER} --forget`, /a friend's/]],
   dev: [['--detach --only nobody', NO_FRIEND]],
   'dev pull': [['train.py --name other', /session/]],
   'dev stop': [['--name other', /session/]],

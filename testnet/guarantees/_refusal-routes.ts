@@ -63,6 +63,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
     { body: { who: 'nobody', endJobs: true }, error: NO_FRIEND }
   ],
   'DELETE /v1/people/bans/:who': [{ param: 'anna', error: /not banned/ }],
+  'DELETE /v1/machines/:peer': [{ param: PEER, error: /a friend's/ }],
   'PUT /v1/people/own/:who': [{ param: 'mallory', error: /is banned/ }],
   'DELETE /v1/people/own/:who': [{ param: 'anna', error: /not marked/ }],
   'PUT /v1/privacy': [{ body: { only: 'anna,nobody' }, error: NO_FRIEND }],

@@ -11,6 +11,7 @@ const UNCOMPARED_FILES = /^data\/(?:store|events|peers|dev-sync$)/
 const UNCOMPARED_ROUTES: Readonly<Record<string, string>> = {
   '/v1/events': 'it never ends',
   '/v1/metrics': 'it counts requests',
+  '/v1/machines': 'it has the time of each contact',
   '/v1/provider/usage': 'it measures the machine',
   '/openapi.json': 'it is constant'
 }

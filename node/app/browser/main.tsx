@@ -6,6 +6,7 @@ import { useLive } from './api.tsx'
 import { Data } from './data/data.tsx'
 import { Home } from './home/home.tsx'
 import { Jobs } from './jobs/jobs.tsx'
+import { Machines } from './machines/machines.tsx'
 import { Network } from './network/network.tsx'
 import { Failed, ONLY_LOOKS, Theirs } from './parts/layout.tsx'
 import { Run } from './run/run.tsx'
@@ -29,6 +30,7 @@ const VIEWS: readonly [View, ...View[]] = [
   { path: 'studies', title: 'Studies', icon: 'M4 20V4M4 20h16M8 15l4-5 3 3 5-7', show: Studies },
   { path: 'services', title: 'Services', icon: 'M4 5h16v11H9l-5 4z', show: Services, isOnlyHere: true },
   { path: 'data', title: 'Data', icon: 'M4 6h6l2 2h8v11H4z', show: Data },
+  { path: 'machines', title: 'Machines', icon: 'M4 5h16v6H4zM4 13h16v6H4zM7.5 8h.01M7.5 16h.01', show: Machines },
   {
     path: 'network',
     title: 'Network',

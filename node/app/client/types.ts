@@ -1909,6 +1909,84 @@ export interface Operations {
       }>
     }
   }
+  /** List your machines, your friends' and those of your private network */
+  'GET /v1/machines': {
+    answer: {
+      machines: Array<{
+        name: string
+        version: string
+        /** its GPUs, or its CPU */
+        units: Array<{
+          /** such as `rtx4090`, or `cpu` */
+          model: string
+          memoryGb: number
+          /** whether its owner only claims to have it */
+          claimed: boolean
+        }>
+        /** absent if it is offline, or does not share its use */
+        use?:
+          | {
+              /** how many of the units run jobs of Swarm */
+              busy: number
+              /** the mean of the busy units */
+              utilisationPct?: number | undefined
+            }
+          | undefined
+        /** why it offers you nothing, such as `paused`, `disk-full` or `not-allowed` */
+        notOffered?: string | undefined
+        /** such as `gpu-hot`, `disk-low` or `outdated` */
+        warnings: Array<string>
+        /** what you would pay for a unit */
+        price?:
+          | {
+              microPerHour: number
+              /** absent for credits */
+              currency?: string | undefined
+              /** it is from an advert, and you may pay less */
+              isListPrice?: true | undefined
+            }
+          | undefined
+        /** it leaves the list when it goes offline */
+        isTemporary?: true | undefined
+        /** only from a machine that counts this node as its owner's */
+        details?:
+          | {
+              /** why it offers nothing, as its `swarm status` says */
+              notOffered?: string | undefined
+              warnings: Array<string>
+              /** the jobs that run there */
+              jobs: Array<{
+                job: string
+                name: string
+                requester: string
+                units: number
+              }>
+              month: string
+              /** unit time that others have used in this month */
+              providedMs: number
+              earned: Array<{
+                currency: string
+                micro: number
+              }>
+            }
+          | undefined
+        peer: string
+        relation: 'self' | 'mine' | 'friend' | 'member'
+        /** the friend who owns it */
+        friend?: string | undefined
+        /** unless it is online, the other fields are those of the last contact */
+        state: 'online' | 'offline' | 'checking'
+        /** absent if there was none */
+        lastContactAt?: number | undefined
+      }>
+    }
+  }
+  /** Remove an offline member from that list until it is seen again */
+  'DELETE /v1/machines/:peer': {
+    answer: {
+      forgotten: boolean
+    }
+  }
   /** Get Prometheus metrics */
   'GET /v1/metrics': { answer: AsyncIterable<Uint8Array> }
   /** Get an unencrypted snapshot of the database, for `swarm backup`. Its format may change */

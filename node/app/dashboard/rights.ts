@@ -7,6 +7,8 @@
 export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/status',
   'GET /v1/peers',
+  'GET /v1/machines',
+  'DELETE /v1/machines/:peer',
   'GET /v1/provider/usage',
   'GET /v1/provider/history',
   'GET /v1/provider/missed',

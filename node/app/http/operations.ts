@@ -45,6 +45,7 @@ import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
 import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
+import { MachinesSchema } from '../../jobs/machine-schema.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
@@ -68,6 +69,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/limit': ['Get the monthly limit, and the money spent in this month', LimitSchema],
     'PUT /v1/limit': ['Set and save the monthly limit. With `null`, jobs spend no money', LimitSchema],
     'GET /v1/peers': ['List known and connected peers', PeersSchema],
+    'GET /v1/machines': ["List your machines, your friends' and those of your private network", MachinesSchema],
+    'DELETE /v1/machines/:peer': ['Remove an offline member from that list until it is seen again', done('forgotten')],
     'GET /v1/metrics': ['Get Prometheus metrics', Text, 200, 'text/plain'],
     'GET /v1/store': [
       'Get an unencrypted snapshot of the database, for [`swarm backup`](../providers/backup.md). Its format may change',

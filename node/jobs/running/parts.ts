@@ -5,6 +5,7 @@ import type { DataNode } from '../../files/data/data-node.ts'
 import type { TransferServer } from '../../files/transfer/server.ts'
 import type { Alerts } from '../alerts/watch.ts'
 import type { Invited } from '../invitations/invited.ts'
+import type { Machines } from '../machines/machines.ts'
 import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnerLink } from '../tokens/owner-link.ts'
@@ -37,6 +38,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   audit: AuditNode
   invited: Invited
   limit: MonthlyLimit
+  machines: Machines
   people: PeopleNode
   projects: ProjectNode
   tokens: TokenNode

@@ -21,7 +21,7 @@ import type { P2p } from '../../network/p2p/p2p.ts'
 import type { NodeParts } from './parts.ts'
 import { cacheRoomMib, type HostingChange } from './host/settings.ts'
 import { leaseViews } from './views.ts'
-import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
+import { type NotOfferedCode, type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
@@ -207,6 +207,10 @@ export class ProviderSide implements Provider {
     await hosting.retry()
     const found = await hosting.settings()
     this.#settings = { ...this.#settings, ...found }
+  }
+
+  get notOfferedCode(): NotOfferedCode | undefined {
+    return this.#whyNot(this.#settings).code
   }
 
   #whyNot(settings: ProviderSettings): WhyNot {

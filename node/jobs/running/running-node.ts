@@ -40,7 +40,7 @@ import { paidJobs } from '../../../protocol/requester/payment/accounts.ts'
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
 /** Alerts are evaluated twice a minute, and scanning Swarm's installed files is the slowest part, so it is cached. */
-const INSTALLED_FRESH_MS = 600_000
+export const INSTALLED_FRESH_MS = 600_000
 
 export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly peer: PeerId
@@ -49,6 +49,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly volumes: VolumesNode
   readonly invited: Invited
   readonly limit: MonthlyLimit
+  readonly machines: NodeParts['machines']
   readonly people: PeopleNode
   readonly projects: ProjectNode
   readonly trust: NodeParts['trust']
@@ -68,6 +69,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.volumes = parts.ownVolumes
     this.invited = parts.invited
     this.limit = parts.limit
+    this.machines = parts.machines
     this.people = parts.people
     this.projects = parts.projects
     this.trust = parts.trust

@@ -8,10 +8,26 @@ import { diskProblem } from '../../core/disk/unwritable.ts'
 import { LEAST_DISK_MIB } from './host/disks.ts'
 import { whyNotChargeable } from '../hosted/charging.ts'
 
+/** The reason without its details, for other people's lists of machines. */
+export type NotOfferedCode =
+  | 'disabled'
+  | 'restored'
+  | 'draining'
+  | 'price'
+  | 'disk-unwritable'
+  | 'disk-full'
+  | 'no-runtime'
+  | 'paused'
+  | 'hours'
+  | 'traffic'
+  | 'gpus-withheld'
+  | 'pool'
+
 /** Why this machine is not offered, for the user. */
 export interface WhyNot {
   /** Empty if it is offered. */
   reason: string
+  code?: NotOfferedCode
   /** Present during a pause, and outside the machine's hours. */
   closed?: Closed
   /** Whether the owner expects it, and so needs no notification. */
@@ -38,28 +54,40 @@ export function whyNotOffered(
     hosting
   }: Pick<NodeParts, 'clock' | 'traffic' | 'config'> & Partial<Pick<NodeParts, 'poolRole' | 'hosting'>>
 ): WhyNot {
-  if (!wanted) return { reason: 'offering is disabled; enable it with: swarm provider set --offer' }
-  if (isUnconfirmedRestore(config.dataDir)) return { reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
+  if (!wanted) return { code: 'disabled', reason: 'offering is disabled; enable it with: swarm provider set --offer' }
+  if (isUnconfirmedRestore(config.dataDir))
+    return { code: 'restored', reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
   if (isDraining)
-    return { reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume' }
+    return {
+      code: 'draining',
+      reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume'
+    }
   const unchargeable = whyNotChargeable(config, price)
   if (unchargeable !== undefined)
-    return { reason: `${unchargeable}; remove the price with: swarm provider set --price 0` }
+    return { code: 'price', reason: `${unchargeable}; remove the price with: swarm provider set --price 0` }
   const disk = diskProblem(config.dataDir)
-  if (disk !== undefined) return { reason: `${disk.problem}; ${disk.fix}` }
-  if (runtimeMissing !== '') return { reason: runtimeMissing }
+  if (disk !== undefined) return { code: 'disk-unwritable', reason: `${disk.problem}; ${disk.fix}` }
+  if (runtimeMissing !== '') return { code: 'no-runtime', reason: runtimeMissing }
   const nowAt = clock.wallMs()
   const closed = times.closed(nowAt)
-  if (closed !== undefined) return { reason: times.reason(closed, nowAt), closed, isPlanned: closed.by === 'hours' }
-  if (traffic.reason !== undefined) return { reason: traffic.reason }
+  if (closed !== undefined) {
+    const isPlanned = closed.by === 'hours'
+    return { code: isPlanned ? 'hours' : 'paused', reason: times.reason(closed, nowAt), closed, isPlanned }
+  }
+  if (traffic.reason !== undefined) return { code: 'traffic', reason: traffic.reason }
   if (units.length === 0 && withheld.length > 0)
     return {
+      code: 'gpus-withheld',
       reason: withheld.map(withheldText).join('; '),
       isPlanned: withheld.every(({ ownUse }) => ownUse !== undefined)
     }
-  if (diskMib >= LEAST_DISK_MIB) return { reason: poolRole?.notOffered ?? '' }
+  if (diskMib >= LEAST_DISK_MIB) {
+    const reason = poolRole?.notOffered ?? ''
+    return reason === '' ? { reason } : { code: 'pool', reason }
+  }
   const kept = config.leaveFreeGib > 0 ? ` beyond the ${config.leaveFreeGib} GiB reserved for you` : ''
   return {
+    code: 'disk-full',
     reason: `only ${diskMib} MiB are free on the disk of ${hosting?.host.disks?.full ?? config.dataDir}${kept}; it is offered again once there is enough space`
   }
 }

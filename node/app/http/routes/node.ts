@@ -29,6 +29,11 @@ export function nodeRoutes(context: ApiContext) {
     )
     .get('/settings', (c) => c.json({ settings: [...settings] }))
     .get('/peers', (c) => c.json({ peers: node.peers() }))
+    .get('/machines', async (c) => c.json({ machines: await node.machines.list() }))
+    .delete('/machines/:peer', async (c) => {
+      await node.machines.forget(c.req.param('peer'))
+      return c.json({ forgotten: true })
+    })
     .get('/metrics', async (c) => c.text(await node.metrics(), 200, { 'content-type': 'text/plain; version=0.0.4' }))
     .get('/store', (c) => c.body(webStream(node.dumpStore()), 200, { 'content-type': 'application/octet-stream' }))
     .get('/events', accept('query', EventsQuery), (c) => {

@@ -184,6 +184,12 @@ export const provider = {
     default: true,
     description: 'Allow requesters to connect to their own running jobs with a shell, SSH or port forwarding'
   }),
+  shareStatus: setting<boolean>({
+    kind: kinds.boolean,
+    default: true,
+    description:
+      "Let friends and the members of a private network see Swarm's use of the GPUs and this machine's warning codes in `swarm machines`"
+  }),
   storageMib: setting<number>({
     kind: kinds.integer(1, 64 * 1024 * 1024, 'MIB'),
     default: 20 * 1024,

@@ -1,0 +1,87 @@
+/** `swarm machines`: lists your machines, your friends' and those of your private network, or shows one of them. */
+import type { MachineView } from '../../jobs/machine-schema.ts'
+import type { Invocation } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import { ensureNode } from '../connection/background.ts'
+import { findNode } from '../connection/connect.ts'
+import * as text from '../format/machines.ts'
+import { printFields, printTable } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { answer } from '../http/client.ts'
+import { type Output, printJson, type Sink } from '../terminal/output.ts'
+
+/** As many as `shortPeer` shows. */
+const ID_END_CHARS = 8
+
+export async function showMachines(invocation: Invocation<{ forget?: true }>): Promise<void> {
+  const { args, flags, output, env } = invocation
+  const [wanted] = args
+  if (flags.forget === true && wanted === undefined)
+    throw new UsageError('--forget needs a machine: swarm machines NAME --forget')
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const { machines } = await answer(client.machines.$get())
+  if (wanted === undefined) return output.json ? printJson(output, { machines }) : printList(output, machines)
+  const machine = findMachine(machines, wanted)
+  if (flags.forget !== true) return output.json ? printJson(output, machine) : printMachine(output, machine)
+  const done = await answer(client.machines[':peer'].$delete({ param: { peer: machine.peer } }))
+  if (output.json) return printJson(output, done)
+  output.err.line(`${text.machineName(machine)} is no longer listed; it returns when it is seen again`)
+}
+
+/** A peer ID wins over a name, which any machine can claim. */
+function findMachine(machines: readonly MachineView[], wanted: string): MachineView {
+  const idEnd = wanted.replace(/^…/, '')
+  const byId = machines.filter(({ peer }) => idEnd.length >= ID_END_CHARS && peer.endsWith(idEnd))
+  const byName = machines.filter(({ name }) => plain(name).toLowerCase() === wanted.toLowerCase())
+  const found = byId.length > 0 ? byId : byName
+  const [machine] = found
+  if (machine === undefined) throw new UsageError(`no machine is named ${wanted}; \`swarm machines\` lists them`)
+  if (found.length === 1) return machine
+  const choices = found.map((one) => `${one.peer} (${text.ownerText(one)}, ${text.stateText(one)})`)
+  throw new UsageError(`several machines are named ${wanted}; use a peer ID: ${choices.join(', ')}`)
+}
+
+function printList({ out, err }: Output, machines: readonly MachineView[]): void {
+  const nowAt = Date.now()
+  printTable(out, machines, [
+    { head: 'MACHINE', least: 12, cell: text.machineName },
+    { head: 'OWNER', least: 12, leaveOut: 3, cell: text.ownerText },
+    { head: 'STATE', cell: (machine) => colouredState(out, machine) },
+    { head: 'SEEN', leaveOut: 6, cell: (machine) => text.contactText(machine, nowAt) },
+    { head: 'VERSION', least: 9, leaveOut: 1, cell: ({ version }) => plain(version) },
+    { head: 'GPUS', least: 12, leaveOut: 5, cell: text.unitsText },
+    { head: 'IN USE', leaveOut: 4, cell: text.useText },
+    { head: 'PRICE/h', right: true, leaveOut: 2, cell: text.yourPriceText },
+    { head: 'WARNINGS', wraps: true, cell: (machine) => text.warningTexts(machine).join(', ') }
+  ])
+  const next =
+    machines.length === 1
+      ? 'add others with `swarm invite NAME` or `swarm network new NAME`'
+      : '`swarm machines NAME` shows one'
+  err.line(err.colors.dim(`${text.machinesLine(machines)}; ${next}`))
+}
+
+function printMachine({ out, err }: Output, machine: MachineView): void {
+  const { details, state } = machine
+  printFields(out, {
+    machine: text.machineName(machine),
+    peer: machine.peer,
+    owner: text.ownerText(machine),
+    state: colouredState(out, machine),
+    reason: plain(details?.notOffered ?? ''),
+    seen: text.contactText(machine, Date.now()),
+    version: plain(machine.version),
+    GPUs: text.unitsText(machine),
+    'in use': text.useText(machine),
+    'price/h': text.yourPriceText(machine),
+    warnings: [text.warningTexts(machine).join(', '), ...(details?.warnings.map(plain) ?? [])].join('\n').trim(),
+    jobs: details === undefined ? '' : text.jobLines(details).join('\n') || 'none',
+    earnings: details === undefined ? '' : text.earningsText(details)
+  })
+  if (details === undefined && state === 'online') err.line(err.colors.dim(text.noDetailsText(machine)))
+}
+
+function colouredState({ colors }: Sink, machine: MachineView): string {
+  const colour = { good: colors.green, rest: colors.dim, bad: colors.red }[text.lookOf(machine)]
+  return colour(text.stateText(machine))
+}

@@ -1,0 +1,137 @@
+/** The list of machines in words, for the terminal and the dashboard. */
+import { formatTotal } from '../../core/text/money.ts'
+import type { SHARED_ALERTS } from '../../jobs/machines/report.ts'
+import type { MachineDetails, MachineView } from '../../jobs/machine-schema.ts'
+import type { NotOfferedCode } from '../../jobs/running/why-not-offered.ts'
+import { plain } from './text.ts'
+import { ago, count, hours, priceText, shortPeer } from './units.ts'
+
+const NOT_OFFERED = new Map<string, string>(
+  Object.entries({
+    disabled: 'not a provider',
+    restored: 'restored backup not confirmed',
+    draining: 'draining',
+    price: 'invalid price',
+    'disk-full': 'disk full',
+    'disk-unwritable': 'disk full or read-only',
+    'no-runtime': 'cannot run jobs',
+    paused: 'paused',
+    hours: 'outside its hours',
+    traffic: 'traffic limit reached',
+    'gpus-withheld': 'GPUs not available',
+    pool: 'pool not ready',
+    'not-allowed': 'not offered to you',
+    'no-advert': 'offers nothing'
+  } satisfies Record<NotOfferedCode | 'not-allowed' | 'no-advert', string>)
+)
+
+/** Reasons that nobody has chosen. */
+const FAULTS: ReadonlySet<string> = new Set<NotOfferedCode>([
+  'restored',
+  'price',
+  'disk-full',
+  'disk-unwritable',
+  'no-runtime',
+  'traffic'
+])
+
+const WARNINGS = new Map<string, string>(
+  Object.entries({
+    'no-relay': 'unreachable behind NAT',
+    'gpu-hot': 'GPU too hot',
+    'gpu-failing': 'GPU failing',
+    'disk-low': 'disk nearly full',
+    'memory-low': 'memory nearly full',
+    'traffic-high': 'near its traffic limit',
+    'fails-here': 'jobs fail there',
+    'pool-fails': 'pool cannot start providers',
+    'newer-version': 'update needs a restart',
+    outdated: 'outdated'
+  } satisfies Record<(typeof SHARED_ALERTS)[number] | 'outdated', string>)
+)
+
+export function machineName({ name, peer }: MachineView): string {
+  return plain(name) || shortPeer(peer)
+}
+
+export function ownerText({ relation, friend }: MachineView): string {
+  if (relation === 'self') return 'this machine'
+  return relation === 'mine' ? 'you' : plain(friend ?? 'member')
+}
+
+export function stateText({ state, notOffered, use, units }: MachineView): string {
+  if (state !== 'online') return state === 'offline' ? 'offline' : 'no answer yet'
+  if (notOffered !== undefined) return NOT_OFFERED.get(notOffered) ?? notOffered
+  return use !== undefined && use.busy > 0 && use.busy >= units.length ? 'busy' : 'available'
+}
+
+export function lookOf({ state, notOffered }: MachineView): 'good' | 'rest' | 'bad' {
+  if (state !== 'online') return state === 'offline' ? 'bad' : 'rest'
+  if (notOffered === undefined) return 'good'
+  return FAULTS.has(notOffered) ? 'bad' : 'rest'
+}
+
+export function needsAttention(machine: MachineView): boolean {
+  return lookOf(machine) === 'bad' || machine.warnings.length > 0
+}
+
+export function contactText({ state, lastContactAt }: MachineView, nowAt: number): string {
+  if (state === 'online') return 'now'
+  return lastContactAt === undefined ? 'unknown' : ago(lastContactAt, nowAt)
+}
+
+/** `2 × A100 80GB`, or `CPU`. */
+export function unitsText({ units }: MachineView): string {
+  const names = units.map(({ model, memoryGb, claimed }) =>
+    model === 'cpu'
+      ? 'CPU'
+      : `${plain(model).toUpperCase()}${memoryGb === 0 ? '' : ` ${memoryGb}GB`}${claimed ? ' (claimed)' : ''}`
+  )
+  const groups = Map.groupBy(names, (name) => name)
+  return [...groups].map(([name, { length }]) => (length === 1 ? name : `${length} × ${name}`)).join(', ')
+}
+
+/** `1 of 2, 97%` */
+export function useText({ use, units }: MachineView): string {
+  if (use === undefined || units.length === 0) return ''
+  return `${use.busy} of ${units.length}${use.utilisationPct === undefined ? '' : `, ${use.utilisationPct}%`}`
+}
+
+export function yourPriceText({ price }: MachineView): string {
+  if (price === undefined) return ''
+  if (price.microPerHour === 0) return 'free'
+  const amount = priceText(price.microPerHour, price.currency)
+  if (price.currency === undefined) return `${amount} credits`
+  return price.isListPrice === true ? `up to ${amount}` : amount
+}
+
+export function warningTexts({ warnings }: MachineView): string[] {
+  return warnings.map((code) => WARNINGS.get(code) ?? code)
+}
+
+/** `12 machines: 11 online, 1 offline` */
+export function machinesLine(machines: readonly MachineView[]): string {
+  const online = machines.filter(({ state }) => state === 'online').length
+  const offline = machines.filter(({ state }) => state === 'offline').length
+  const silent = machines.length - online - offline
+  const parts = [`${online} online`]
+  if (offline > 0) parts.push(`${offline} offline`)
+  if (silent > 0) parts.push(`${silent} without an answer yet`)
+  return `${count(machines.length, 'machine')}: ${parts.join(', ')}`
+}
+
+export function jobLines({ jobs }: MachineDetails): string[] {
+  return jobs.map(({ job, name, requester }) => plain(`${name} (${job}) for ${requester}`))
+}
+
+export function earningsText({ month, providedMs, earned }: MachineDetails): string {
+  const money = earned.map(({ micro, currency }) => formatTotal(micro, currency)).join(' and ')
+  return `${hours(providedMs)} provided${money === '' ? '' : `, ${money} earned`} in ${plain(month)}`
+}
+
+/** Why an online machine shows no jobs and earnings. */
+export function noDetailsText({ version }: MachineView): string {
+  return /^0\.[0-5]\./.test(version)
+    ? 'This version of Swarm reports only its advert. Its owner can update it with `swarm update`.'
+    : "It sends details, jobs and earnings only to its owner's machines. Its owner marks those with `swarm own add`."
+}

@@ -1,0 +1,77 @@
+/** What a machine reports to another, and the API's list of machines. The limits bound what a peer can send. */
+import * as z from 'zod'
+import { all, Count } from '../core/schema.ts'
+
+export const MAX_NAME_CHARS = 200
+export const MAX_TEXT_CHARS = 1000
+export const MAX_ROWS = 256
+export const MAX_WARNINGS = 32
+
+const Name = z.string().max(MAX_NAME_CHARS)
+const Text = z.string().max(MAX_TEXT_CHARS)
+/** Not an enum, because a later version may know more codes. */
+const Code = z.string().regex(/^[a-z-]{1,32}$/)
+const Currency = z.string().regex(/^[A-Z]{3,8}$/)
+const Time = Count.max(Date.UTC(9999, 0))
+
+const MachineUnitSchema = z.object({
+  model: Name.describe('such as `rtx4090`, or `cpu`'),
+  memoryGb: z.number().nonnegative(),
+  claimed: z.boolean().describe('whether its owner only claims to have it')
+})
+
+const UseSchema = z.object({
+  busy: Count.describe('how many of the units run jobs of Swarm'),
+  utilisationPct: z.number().min(0).max(100).optional().describe('the mean of the busy units')
+})
+
+const DetailsSchema = z.object({
+  notOffered: Text.optional().describe('why it offers nothing, as its `swarm status` says'),
+  warnings: z.array(Text).max(MAX_WARNINGS),
+  jobs: z
+    .array(z.object({ ...all(Name, 'job', 'name', 'requester'), units: Count }))
+    .max(MAX_ROWS)
+    .describe('the jobs that run there'),
+  month: Name,
+  providedMs: Count.describe('unit time that others have used in this month'),
+  earned: z.array(z.object({ currency: Currency, micro: Count })).max(MAX_ROWS)
+})
+
+export const ReportSchema = z.object({
+  name: Name,
+  version: Name,
+  units: z.array(MachineUnitSchema).max(MAX_ROWS).describe('its GPUs, or its CPU'),
+  use: UseSchema.optional().describe('absent if it is offline, or does not share its use'),
+  notOffered: Code.optional().describe('why it offers you nothing, such as `paused`, `disk-full` or `not-allowed`'),
+  warnings: z.array(Code).max(MAX_WARNINGS).describe('such as `gpu-hot`, `disk-low` or `outdated`'),
+  price: z
+    .object({
+      microPerHour: Count,
+      currency: Currency.optional().describe('absent for credits'),
+      isListPrice: z.literal(true).optional().describe('it is from an advert, and you may pay less')
+    })
+    .optional()
+    .describe('what you would pay for a unit'),
+  isTemporary: z.literal(true).optional().describe('it leaves the list when it goes offline'),
+  details: DetailsSchema.optional().describe("only from a machine that counts this node as its owner's")
+})
+
+export const KnownMachineSchema = z.object({ lastContactAt: Time, report: ReportSchema.optional() })
+
+export const MachineSchema = ReportSchema.extend({
+  peer: z.string(),
+  warnings: z.array(z.string()).describe('such as `gpu-hot`, `disk-low` or `outdated`'),
+  relation: z.enum(['self', 'mine', 'friend', 'member']),
+  friend: z.string().optional().describe('the friend who owns it'),
+  state: z
+    .enum(['online', 'offline', 'checking'])
+    .describe('unless it is online, the other fields are those of the last contact'),
+  lastContactAt: Count.optional().describe('absent if there was none')
+})
+
+export const MachinesSchema = z.object({ machines: z.array(MachineSchema) })
+
+export type Report = z.infer<typeof ReportSchema>
+export type MachineDetails = z.infer<typeof DetailsSchema>
+export type KnownMachine = z.infer<typeof KnownMachineSchema>
+export type MachineView = z.infer<typeof MachineSchema>

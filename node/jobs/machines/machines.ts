@@ -1,0 +1,232 @@
+/** The list of machines: this node's own, its friends' and those of its private network. */
+import { NO_REQUIREMENTS, type PeerId, type ResourceAdvert } from '../../../protocol/messages/messages.ts'
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
+import { given } from '../../core/given.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../core/text/duration.ts'
+import { settleWithin } from '../../core/waiting.ts'
+import type { TransferClient } from '../../files/transfer/client.ts'
+import type { P2p, PeerView } from '../../network/p2p/p2p.ts'
+import type { MemberNames } from '../people/member-names.ts'
+import type { PeopleNode } from '../people/people-node.ts'
+import { type KnownMachines, lastingPart } from './known-machines.ts'
+import { advertReport } from './report.ts'
+import { type Answer, ReportRequests } from './report-requests.ts'
+import { type MachineView, MAX_NAME_CHARS, type Report, ReportSchema } from '../machine-schema.ts'
+
+/** How often connected peers are noted as seen. */
+const WATCH_MS = 5_000
+const SAVE_MS = 10 * MINUTE_MS
+/** A list waits this long for reports. Later ones are in the next list. */
+const LIST_MS = 3_000
+const LOOKUP_MS = 5_000
+const MAX_ADVERTS = 1024
+/** How long an answer counts while somebody looks at the list, and while nobody does. */
+const FRESH_MS = { online: 2_000, offline: 30_000, unwatched: HOUR_MS }
+/** A member that stays away for this long leaves the list. Friends and own machines stay. */
+const MEMBER_KEPT_MS = 90 * DAY_MS
+
+type Relation = MachineView['relation']
+
+export interface MachinesOptions {
+  known: KnownMachines
+  isPrivate: boolean
+  version: string
+  people: Pick<PeopleNode, 'contacts' | 'owners' | 'friendWith'>
+  members: Pick<MemberNames, 'all'>
+  p2p: Pick<P2p, 'self' | 'peers' | 'lookup'>
+  client: Pick<TransferClient, 'service'>
+  ownReport: () => Promise<Report>
+  now: () => number
+}
+
+export class Machines {
+  readonly #options: MachinesOptions
+  readonly #closing = new AbortController()
+  readonly #requests: ReportRequests
+  readonly #answers = new Map<PeerId, Answer & { atMono: number }>()
+  readonly #asking = new Map<PeerId, Promise<void>>()
+  #adverts: { atMono: number; found: Promise<Map<PeerId, ResourceAdvert>> } | undefined
+  readonly #timers: NodeJS.Timeout[] = []
+
+  constructor(options: MachinesOptions) {
+    this.#options = options
+    this.#requests = new ReportRequests(options.client, this.#closing.signal)
+  }
+
+  start(): void {
+    this.#timers.push(
+      setInterval(() => void this.#watch(), WATCH_MS).unref(),
+      setInterval(() => void this.#save(), SAVE_MS).unref()
+    )
+  }
+
+  async close(): Promise<void> {
+    for (const timer of this.#timers) clearInterval(timer)
+    this.#closing.abort()
+    await this.#save()
+  }
+
+  /** This machine comes first. The others are sorted by relation and name. */
+  async list(): Promise<MachineView[]> {
+    const { p2p, ownReport, now } = this.#options
+    await settleWithin(LIST_MS, this.#refresh())
+    const connected = this.#connected()
+    const others = [...this.#relations(connected)].map(([peer, relation]) => this.#view(peer, relation, connected))
+    const order: Relation[] = ['mine', 'friend', 'member']
+    return [
+      { peer: p2p.self, relation: 'self', state: 'online', lastContactAt: now(), ...(await ownReport()) },
+      ...others
+        .filter(({ isTemporary, state }) => isTemporary !== true || state === 'online')
+        .sort(
+          (a, b) =>
+            order.indexOf(a.relation) - order.indexOf(b.relation) ||
+            a.name.localeCompare(b.name, 'en', { numeric: true })
+        )
+    ]
+  }
+
+  /** Removes a member from the list until it is seen again. @throws NodeError */
+  async forget(peer: PeerId): Promise<void> {
+    const connected = this.#connected()
+    const relation = peer === this.#options.p2p.self ? 'self' : this.#relations(connected).get(peer)
+    if (relation === undefined)
+      throw new NodeError(NodeErrorCode.machineUnknown, `no machine has the peer ID ${peer}; see \`swarm machines\``)
+    if (relation === 'self' || connected.has(peer))
+      throw new NodeError(NodeErrorCode.machineKept, 'this machine is online; stop its node first, or ban it')
+    if (relation !== 'member')
+      throw new NodeError(
+        NodeErrorCode.machineKept,
+        "this machine is yours or a friend's; remove it with `swarm own remove`, `swarm friend remove` or `swarm token revoke`"
+      )
+    this.#options.known.forget(peer)
+    this.#answers.delete(peer)
+    await this.#options.known.save()
+  }
+
+  /** Asks every machine whose answer is not fresh. Adverts reveal members that this node is not connected to. */
+  async #refresh(): Promise<void> {
+    const connected = this.#connected()
+    const askAll = async (peers: Iterable<PeerId>): Promise<void> => {
+      const stale = [...peers].filter((peer) => {
+        const isOnline = connected.has(peer) || this.#answers.get(peer)?.isOnline === true
+        return this.#isOlder(peer, isOnline ? FRESH_MS.online : FRESH_MS.offline) || (isOnline && !connected.has(peer))
+      })
+      await Promise.all(stale.map(async (peer) => await this.#ask(peer, connected)))
+    }
+    const listed = this.#relations(connected)
+    const askAdvertisers = async (): Promise<void> => {
+      const { p2p, people } = this.#options
+      const excluded = new Set([p2p.self, ...listed.keys(), ...people.contacts.banned])
+      await askAll([...(await this.#findAdverts()).keys()].filter((peer) => !excluded.has(peer)))
+    }
+    await Promise.all([askAll(listed.keys()), this.#options.isPrivate && askAdvertisers()])
+  }
+
+  /** Without this, a machine that goes offline before anybody has looked would have no name and no last contact. */
+  async #watch(): Promise<void> {
+    const { known, now } = this.#options
+    const connected = this.#connected()
+    const relations = this.#relations(connected)
+    const present = [...connected.keys()].filter((peer) => relations.has(peer))
+    for (const peer of present) known.note(peer, now())
+    for (const [peer, { report }] of known.all)
+      if (!relations.has(peer) || (report?.isTemporary === true && !connected.has(peer))) known.forget(peer)
+    for (const peer of this.#answers.keys()) if (!relations.has(peer)) this.#answers.delete(peer)
+    const due = present.filter((peer) => this.#isOlder(peer, FRESH_MS.unwatched))
+    if (due.length === 0) return
+    const hasNewcomer = due.some((peer) => known.all.get(peer)?.report === undefined)
+    await Promise.all(due.map(async (peer) => await this.#ask(peer, connected)))
+    if (hasNewcomer) await this.#save()
+  }
+
+  #isOlder(peer: PeerId, ms: number): boolean {
+    return performance.now() - (this.#answers.get(peer)?.atMono ?? -Infinity) > ms
+  }
+
+  async #ask(peer: PeerId, connected: ReadonlyMap<PeerId, PeerView>): Promise<void> {
+    const asking = this.#asking.get(peer) ?? this.#request(peer, connected).finally(() => this.#asking.delete(peer))
+    this.#asking.set(peer, asking)
+    await asking
+  }
+
+  async #request(peer: PeerId, connected: ReadonlyMap<PeerId, PeerView>): Promise<void> {
+    const { known, now } = this.#options
+    const { isOnline, report } = await this.#requests.ask(peer, connected.has(peer))
+    if (isOnline) known.note(peer, now(), report ?? (await this.#reportOfOldNode(peer)))
+    this.#answers.set(peer, { isOnline, atMono: performance.now() })
+  }
+
+  /** Its advert, or else the version with which it identifies itself. */
+  async #reportOfOldNode(peer: PeerId): Promise<Report> {
+    const advert = (await this.#findAdverts()).get(peer)
+    const advertised = advert && ReportSchema.safeParse(advertReport(advert)).data
+    if (advertised !== undefined) return advertised
+    const { name = '', version = '', units = [] } = this.#options.known.all.get(peer)?.report ?? {}
+    const identified = /^swarm\/(\S+)/.exec(this.#connected().get(peer)?.agent ?? '')?.[1]?.slice(0, MAX_NAME_CHARS)
+    return { name, version: identified ?? version, units, warnings: [], notOffered: 'no-advert' }
+  }
+
+  async #findAdverts(): Promise<Map<PeerId, ResourceAdvert>> {
+    if (this.#adverts === undefined || performance.now() - this.#adverts.atMono > LOOKUP_MS) {
+      const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(LOOKUP_MS)])
+      const found = this.#options.p2p.lookup(NO_REQUIREMENTS, MAX_ADVERTS, signal).then(
+        ({ candidates }) => new Map(candidates.map(({ peer, advert }) => [peer, advert.body])),
+        () => new Map<PeerId, ResourceAdvert>()
+      )
+      this.#adverts = { atMono: performance.now(), found }
+    }
+    return await this.#adverts.found
+  }
+
+  #connected(): Map<PeerId, PeerView> {
+    return new Map(this.#options.p2p.peers().flatMap((view) => (view.connected ? [[view.peer, view]] : [])))
+  }
+
+  /** The other machines that belong in the list. */
+  #relations(connected: ReadonlyMap<PeerId, PeerView>): Map<PeerId, Relation> {
+    const { known, isPrivate, people, p2p, now } = this.#options
+    const { mine, friends, banned } = people.contacts
+    const recent = [...known.all].flatMap(([peer, one]) => (now() - one.lastContactAt < MEMBER_KEPT_MS ? peer : []))
+    const relations = new Map<PeerId, Relation>()
+    if (isPrivate) for (const peer of [...recent, ...connected.keys()]) relations.set(peer, 'member')
+    for (const peer of Object.keys(friends)) relations.set(peer, 'friend')
+    for (const peer of [...mine, ...people.owners]) relations.set(peer, 'mine')
+    for (const peer of [p2p.self, ...banned]) relations.delete(peer)
+    return relations
+  }
+
+  #view(peer: PeerId, relation: Relation, connected: ReadonlyMap<PeerId, PeerView>): MachineView {
+    const { known, people, members, version } = this.#options
+    const { lastContactAt, report = { name: '', version: '', units: [], warnings: [] } } = known.all.get(peer) ?? {}
+    const state = this.#stateOf(peer, connected.has(peer))
+    return {
+      peer,
+      relation,
+      ...people.friendWith(peer),
+      state,
+      ...given({ lastContactAt }),
+      ...(state === 'online' ? report : lastingPart(report)),
+      name: report.name || (members.all.get(peer) ?? ''),
+      warnings: isOlderVersion(report.version, version) ? [...report.warnings, 'outdated'] : report.warnings
+    }
+  }
+
+  /** A connection alone proves nothing: it outlasts a power cut for a while. */
+  #stateOf(peer: PeerId, isConnected: boolean): MachineView['state'] {
+    const answer = this.#answers.get(peer)
+    if (answer?.isOnline === false) return 'offline'
+    const isInDoubt = this.#asking.has(peer) && (!isConnected || this.#isOlder(peer, FRESH_MS.offline))
+    return answer === undefined || isInDoubt ? 'checking' : 'online'
+  }
+
+  /** The list is worth no trouble if the disk is full. */
+  async #save(): Promise<void> {
+    await this.#options.known.save().catch(() => {})
+  }
+}
+
+/** Compares the three numbers only, so `0.6.0-dev` is as new as `0.6.0`. */
+export function isOlderVersion(version: string, other: string): boolean {
+  const [own, theirs] = [version, other].map((text) => /^\d+\.\d+\.\d+/.exec(text)?.[0])
+  return own !== undefined && theirs !== undefined && own.localeCompare(theirs, 'en', { numeric: true }) < 0
+}

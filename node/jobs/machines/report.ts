@@ -1,0 +1,146 @@
+/** What this machine tells another about itself. Everything that leaves for the list of machines is chosen here. */
+import type { PeerId, ResourceAdvert, UnitOffer } from '../../../protocol/messages/messages.ts'
+import { monthOf } from '../../../protocol/payment/money.ts'
+import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
+import { isExempt, ownPrice } from '../../../protocol/provider/price.ts'
+import type { ProviderLive } from '../../../protocol/provider/state.ts'
+import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
+import { given } from '../../core/given.ts'
+import type { RuleName } from '../alerts/rules.ts'
+import type { Earnings } from '../bills/earnings.ts'
+import type { NodeStatus, ProviderView } from '../node.ts'
+import {
+  type MachineDetails,
+  MAX_NAME_CHARS,
+  MAX_ROWS,
+  MAX_TEXT_CHARS,
+  MAX_WARNINGS,
+  type Report
+} from '../machine-schema.ts'
+
+/** The alerts about the machine. Those about the owner's jobs and wallet are nobody else's business. */
+export const SHARED_ALERTS = [
+  'no-relay',
+  'gpu-hot',
+  'gpu-failing',
+  'disk-low',
+  'memory-low',
+  'traffic-high',
+  'fails-here',
+  'pool-fails',
+  'newer-version'
+] as const satisfies RuleName[]
+
+export interface OwnState {
+  status: NodeStatus
+  /** The settings in force, which may admit fewer peers than those that the owner has chosen. */
+  live: ProviderLive
+  /** Why the machine is not offered, as a code. */
+  notOffered: string | undefined
+  /** It works for a CI project. */
+  isGuest: boolean
+}
+
+/** What an advert or a bid would tell this peer too. */
+export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): Report {
+  const { settings } = status.provider
+  const isTemporary = isGuest || settings.exitsAt !== undefined || POOL_OF_NOTE in settings.notes
+  const isAllowed = live.settings !== undefined && isWelcome(live.settings, to)
+  const refusal = settings.offering ? 'not-allowed' : 'no-advert'
+  return {
+    name: status.name.slice(0, MAX_NAME_CHARS),
+    version: status.version,
+    units: settings.offering ? unitsOf(settings.units) : [],
+    warnings: [],
+    ...(settings.offering && isAllowed ? { price: priceFor(live, status.peer, to) } : { notOffered: refusal }),
+    ...(isTemporary && { isTemporary })
+  }
+}
+
+/** Adds Swarm's own use of the units, and fixed codes. The hardware of a machine that is never offered stays private. */
+export function sharedReport(own: OwnState, to: PeerId): Report {
+  const { status, live, notOffered } = own
+  const report = publicReport(own, to)
+  const alerts = new Set(status.alerts?.map(({ rule }) => rule))
+  const warnings = SHARED_ALERTS.filter((rule) => alerts.has(rule))
+  if (notOffered === 'disabled') return { ...report, notOffered, warnings }
+  const isAllowed = live.settings !== undefined && isWelcome(live.settings, to)
+  return {
+    ...report,
+    units: allUnits(status.provider),
+    use: useOf(status.provider),
+    warnings,
+    ...given({ notOffered, price: isAllowed ? priceFor(live, status.peer, to) : undefined })
+  }
+}
+
+export function ownerReport(own: OwnState, to: PeerId, earnings: Earnings, nowAt: number): Report {
+  const { status } = own
+  return { ...sharedReport(own, to), units: allUnits(status.provider), details: detailsOf(status, earnings, nowAt) }
+}
+
+/** For releases up to 0.5.0, which send no report. */
+export function advertReport(advert: ResourceAdvert): Report {
+  const { name, versions, units, freeUnits, priceMicroPerGpuHour, payment, notes } = advert
+  const money = payment && { currency: payment.currency, isListPrice: true as const }
+  return {
+    name: name.slice(0, MAX_NAME_CHARS),
+    version: versions.swarm.slice(0, MAX_NAME_CHARS),
+    units: unitsOf(units),
+    use: { busy: Math.max(0, units.length - freeUnits) },
+    warnings: [],
+    price: { microPerHour: priceMicroPerGpuHour, ...money },
+    ...(POOL_OF_NOTE in notes && { isTemporary: true as const })
+  }
+}
+
+function priceFor(live: ProviderLive, self: PeerId, to: PeerId): NonNullable<Report['price']> {
+  const { priceMicroPerGpuHour, payment } = ownPrice(live)
+  if (payment === undefined) return { microPerHour: priceMicroPerGpuHour }
+  const isFree = to === self || (live.settings !== undefined && isExempt(live.settings, to))
+  return isFree ? { microPerHour: 0 } : { microPerHour: priceMicroPerGpuHour, currency: payment.currency }
+}
+
+function unitsOf(units: readonly UnitOffer[]): Report['units'] {
+  return units.map(({ model, memoryGb, claimed }) => ({ model, memoryGb, claimed }))
+}
+
+/** Withheld GPUs count too: the advert names them in a note. */
+function allUnits({ settings: { units, withheld = [] } }: ProviderView): Report['units'] {
+  return [...unitsOf(units), ...withheld.map(({ model }) => ({ model, memoryGb: 0, claimed: false }))]
+}
+
+/** Only the meters of leases count, so the owner's own programs stay unseen. */
+function useOf({ leases }: ProviderView): NonNullable<Report['use']> {
+  const busy = new Set(leases.flatMap(({ units }) => units.map(({ unit }) => unit)))
+  const meters = leases.flatMap(({ usage = [] }) =>
+    usage.filter(({ unit, model }) => model !== 'cpu' && busy.has(unit))
+  )
+  const levels = meters.flatMap(({ now }) => now.utilisationPct ?? [])
+  if (levels.length === 0) return { busy: busy.size }
+  const mean = levels.reduce((sum, level) => sum + level, 0) / levels.length
+  return { busy: busy.size, utilisationPct: Math.min(100, Math.round(mean)) }
+}
+
+function detailsOf(
+  { peer, provider, warnings, alerts = [] }: NodeStatus,
+  earnings: Earnings,
+  nowAt: number
+): MachineDetails {
+  const month = monthOf(nowAt)
+  const { providedMs = 0, money = [] } = earnings.months.find((one) => one.month === month) ?? {}
+  const texts = [...warnings, ...alerts.map(({ text, fix }) => (fix === '' ? text : `${text}; see: ${fix}`))]
+  return {
+    ...given({ notOffered: provider.notOffered?.slice(0, MAX_TEXT_CHARS) }),
+    warnings: texts.slice(0, MAX_WARNINGS).map((text) => text.slice(0, MAX_TEXT_CHARS)),
+    jobs: provider.leases.slice(0, MAX_ROWS).map(({ job, name, requester, friend, knownAs, units }) => ({
+      job,
+      name: name.slice(0, MAX_NAME_CHARS),
+      requester: requester === peer ? 'its owner' : (friend ?? knownAs ?? requester).slice(0, MAX_NAME_CHARS),
+      units: units.length
+    })),
+    month,
+    providedMs,
+    earned: money.flatMap(({ currency, earnedMicro }) => (earnedMicro === 0 ? [] : { currency, micro: earnedMicro }))
+  }
+}
