@@ -3,21 +3,49 @@
 export interface Change {
   /** The release, like `0.2.0 (2027-01-31)` or `Unreleased`. */
   release: string
+  /** The heading within the release, like `Fixed`. Empty if there is none. */
+  section: string
   text: string
 }
 
-/** New entries of CHANGELOG.md, in its order. An entry that only moved to a release is none. */
-export function newEntries(before: string, after: string): Change[] {
-  const known = new Set(entriesOf(before).map(({ text }) => text))
-  return entriesOf(after).filter(({ text }) => !known.has(text))
+/** The sections to read before an update, in the order in which they are shown. */
+export const NOTICE_SECTIONS: readonly string[] = ['Before you update', 'Security']
+
+export function isNotice({ section }: Pick<Change, 'section'>): boolean {
+  return NOTICE_SECTIONS.includes(section)
 }
 
-function entriesOf(changelog: string): Change[] {
+/**
+ * New entries of CHANGELOG.md, in its order. An entry that only moved to a release is none, and neither is one that starts with
+ * `* ` in a release that is installed: it was only reworded.
+ */
+export function newEntries(before: string, after: string): Change[] {
+  const installed = entriesOf(before)
+  const texts = new Set(installed.map(({ change }) => change.text))
+  const versions = new Set(installed.map(({ change }) => versionOf(change)))
+  return entriesOf(after)
+    .filter(({ change, isReworded }) => !texts.has(change.text) && !(isReworded && versions.has(versionOf(change))))
+    .map(({ change }) => change)
+}
+
+function versionOf({ release }: Change): string {
+  return release.split(' ')[0] ?? ''
+}
+
+function entriesOf(changelog: string): Array<{ change: Change; isReworded: boolean }> {
   let release = ''
-  const entries: Change[] = []
+  let section = ''
+  const entries: Array<{ change: Change; isReworded: boolean }> = []
   for (const line of changelog.split('\n')) {
-    if (line.startsWith('## ')) release = line.slice(3).trim()
-    else if (line.startsWith('- ') && release !== '') entries.push({ release, text: withoutLinks(line.slice(2)) })
+    if (line.startsWith('## ')) {
+      release = line.slice(3).trim()
+      section = ''
+    } else if (line.startsWith('### ')) section = line.slice(4).trim()
+    // A notice counts even as a paragraph.
+    else if (release !== '' && (/^[-*] /.test(line) || (isNotice({ section }) && line.trim() !== ''))) {
+      const text = withoutLinks(line.replace(/^[-*] /, ''))
+      entries.push({ change: { release, section, text }, isReworded: line.startsWith('* ') })
+    }
   }
   return entries
 }

@@ -3,7 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { git } from '../_clone.ts'
-import { updateClone } from './clone.ts'
+import { prepareClone } from './clone.ts'
+
+async function updateClone(root: string): Promise<void> {
+  await (await prepareClone(root)).install()
+}
 
 /** Makes a repository and a clone of it. The program that installs packages only notes that it was called. */
 function makeRepositories(t: ExecutionContext) {
@@ -37,6 +41,31 @@ test('a clone gets the newest commit and its packages', async (t) => {
   t.true(existsSync(join(clone, 'installed')))
 })
 
+test('the new changelog is read while the clone is unchanged, and its commit is the one that is installed', async (t) => {
+  const { upstream, clone, commit } = makeRepositories(t)
+  const before = git(clone, 'rev-parse', 'HEAD')
+  writeFileSync(join(upstream, 'CHANGELOG.md'), '')
+  git(upstream, 'add', '.')
+  commit(upstream, 'read me first', 'CHANGELOG.md')
+  const shown = git(upstream, 'rev-parse', 'HEAD')
+  const prepared = await prepareClone(clone)
+  t.is(prepared.changelog, 'read me first')
+  t.is(git(clone, 'rev-parse', 'HEAD'), before)
+  t.false(existsSync(join(clone, 'CHANGELOG.md')) || existsSync(join(clone, 'installed')))
+  commit(upstream, 'later')
+  git(clone, 'fetch', '--quiet')
+  await prepared.install()
+  t.is(git(clone, 'rev-parse', 'HEAD'), shown)
+})
+
+test('a clone that is ahead of its upstream keeps its commits', async (t) => {
+  const { clone, commit } = makeRepositories(t)
+  commit(clone, 'mine')
+  const before = git(clone, 'rev-parse', 'HEAD')
+  await updateClone(clone)
+  t.is(git(clone, 'rev-parse', 'HEAD'), before)
+})
+
 test('if the packages of a new version cannot be installed, the clone keeps its version, and can be updated later', async (t) => {
   const { upstream, clone, commit } = makeRepositories(t)
   const before = git(clone, 'rev-parse', 'HEAD')
@@ -58,6 +87,8 @@ test('a clone with changes, with commits of its own or without a branch is left 
   t.is(git(clone, 'rev-parse', 'HEAD'), before)
   commit(clone, 'mine')
   t.regex(hintOf(await t.throwsAsync(updateClone(clone), { code: 'ERR_UPDATE_PULL' })), /pull --rebase/)
+  git(clone, 'branch', '--unset-upstream')
+  t.regex(hintOf(await t.throwsAsync(updateClone(clone), { code: 'ERR_UPDATE_PULL' })), /switch main/)
   git(clone, 'checkout', '--quiet', '--detach')
   t.regex(hintOf(await t.throwsAsync(updateClone(clone), { code: 'ERR_UPDATE_PULL' })), /switch main/)
   const archive = join(folder, 'archive')

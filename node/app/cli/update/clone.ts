@@ -5,14 +5,17 @@ import { join } from 'node:path'
 import { quietly, step } from '../../setup/progress.mjs'
 import { TYPED } from '../../../core/installation.ts'
 import { isWritable } from '../../../machine/privileged/host/read.ts'
-import { internalError } from '../../command/errors.ts'
+import { type CliError, internalError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
+import type { PreparedUpdate } from './prepared.ts'
 
 const SHOWN_FILES = 5
+/** The changelog is read from git's output. */
+const MAX_OUTPUT_BYTES = 64 * 2 ** 20
 
-/** @throws CliError with the command that helps, before anything was changed or after git has refused */
-export async function updateClone(root: string): Promise<void> {
+/** Fetches the newest commit, and leaves the clone's files as they are. @throws CliError with the command that helps */
+export async function prepareClone(root: string): Promise<PreparedUpdate> {
   const inClone = `git -C ${shellWord(root)}`
   if (!existsSync(join(root, '.git')))
     throw internalError(
@@ -37,13 +40,32 @@ export async function updateClone(root: string): Promise<void> {
       `stash them: ${inClone} stash   (and restore them after the update: ${inClone} stash pop)`
     )
   }
+  const commit = await step('git fetch', () => fetchCommit(root)).catch((error: Error) => {
+    throw pullError(root, error)
+  })
+  const hasChangelog = commit !== undefined && (await git(root, 'ls-tree', commit, 'CHANGELOG.md')) !== ''
+  return {
+    changelog: hasChangelog ? await git(root, 'show', `${commit}:CHANGELOG.md`) : '',
+    install: () => installCommit(root, commit ?? 'HEAD')
+  }
+}
+
+/** The newest commit of the upstream branch. Undefined if the clone has it already. */
+async function fetchCommit(root: string): Promise<string | undefined> {
+  await git(root, 'fetch', '--quiet')
+  const commit = (await git(root, 'rev-parse', '--verify', '@{upstream}')).trim()
+  const counts = await git(root, 'rev-list', '--left-right', '--count', `HEAD...${commit}`)
+  const [ahead, behind] = counts.trim().split(/\s+/).map(Number)
+  if (behind === 0) return undefined
+  if (ahead !== 0) throw new Error('its branch has diverged from the upstream branch')
+  return commit
+}
+
+/** Takes the commit whose changelog was shown, even if the upstream branch has moved since. */
+async function installCommit(root: string, commit: string): Promise<void> {
   const before = (await git(root, 'rev-parse', 'HEAD')).trim()
-  await step('git pull', () => git(root, 'pull', '--ff-only', '--quiet')).catch((error: Error) => {
-    throw internalError(
-      'ERR_UPDATE_PULL',
-      `git cannot update ${root}: ${error.message}`,
-      pullHint(error.message, inClone)
-    )
+  await git(root, 'merge', '--ff-only', '--quiet', commit).catch((error: Error) => {
+    throw pullError(root, error)
   })
   const install = [join(root, 'scripts', 'bootstrap.mjs'), 'install']
   // Does nothing if the packages are those that the new version needs.
@@ -59,9 +81,14 @@ export async function updateClone(root: string): Promise<void> {
   })
 }
 
+function pullError(root: string, { message }: Error): CliError {
+  const hint = pullHint(message, `git -C ${shellWord(root)}`)
+  return internalError('ERR_UPDATE_PULL', `git cannot update ${root}: ${message}`, hint)
+}
+
 function pullHint(problem: string, inClone: string): string {
   if (/fast-forward|diverg/i.test(problem)) return `rebase your commits onto the new ones: ${inClone} pull --rebase`
-  if (/not currently on a branch|no tracking information/i.test(problem))
+  if (/not point to a branch|no upstream/i.test(problem))
     return `switch to a branch with an upstream: ${inClone} switch main`
   return `try it yourself: ${inClone} pull --ff-only`
 }
@@ -69,7 +96,13 @@ function pullHint(problem: string, inClone: string): string {
 /** Runs git, which says in English what is wrong. @throws Error with its words */
 async function git(root: string, ...words: string[]): Promise<string> {
   const { env, ...user } = asOwner(root)
-  const options = { cwd: root, ...user, env: { ...env, LC_ALL: 'C' }, encoding: 'utf8' as const }
+  const options = {
+    cwd: root,
+    ...user,
+    env: { ...env, LC_ALL: 'C' },
+    encoding: 'utf8' as const,
+    maxBuffer: MAX_OUTPUT_BYTES
+  }
   return await new Promise((resolve, reject) => {
     execFile('git', words, options, (error, stdout, stderr) =>
       error === null ? resolve(stdout) : reject(new Error(stderr.trim().split('\n')[0] || error.message))

@@ -1,26 +1,27 @@
 /** Installs another version of the npm package in the place of this one. */
-import { accessSync, constants, existsSync } from 'node:fs'
+import { accessSync, constants, existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import { list } from 'tar/list'
 import { asRoot } from '../../../core/installation.ts'
+import { fieldsIn } from '../../../core/text/json.ts'
 import { quietly, step } from '../../setup/progress.mjs'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
+import type { PreparedUpdate } from './prepared.ts'
+
+const FILE_HINT = 'specify the file that `npm pack` created, such as swarm-0.2.0.tgz'
 
 /**
  * @param root the folder of the installed package
  * @param file the new package file, as `npm pack` makes it
  */
-export async function updatePackage(root: string, file: string | undefined): Promise<void> {
+export async function preparePackage(root: string, file: string | undefined): Promise<PreparedUpdate> {
   if (file === undefined)
     throw new UsageError(
       'this Swarm was installed from a package file, so the update needs the new package file',
       'swarm update swarm-VERSION.tgz   (`npm pack` in a clone creates the file: docs/start/install.md)'
     )
-  if (!existsSync(file))
-    throw new UsageError(
-      `there is no file ${file}`,
-      'specify the file that `npm pack` created, such as swarm-0.2.0.tgz'
-    )
+  if (!existsSync(file)) throw new UsageError(`there is no file ${file}`, FILE_HINT)
   const packages = dirname(root)
   const project = dirname(packages)
   const path = shellWord(resolve(file))
@@ -35,8 +36,27 @@ export async function updatePackage(root: string, file: string | undefined): Pro
   } catch {
     throw internalError('ERR_UPDATE_DENIED', `${packages} cannot be written by this user`, asRoot(`update ${path}`))
   }
+  if (fieldsIn(await readFromPackage(file, 'package.json'))?.['name'] !== basename(root))
+    throw new UsageError(`${file} is not a Swarm package`, FILE_HINT)
   const args = ['install', '--global', '--prefix', dirname(project), '--no-audit', '--no-fund', resolve(file)]
-  await step(`npm install ${basename(file)}`, () => quietly('npm', args))
-  if (!existsSync(join(root, 'package.json')))
-    throw new UsageError(`${file} is not a Swarm package`, 'install it again')
+  return {
+    changelog: (await readFromPackage(file, 'CHANGELOG.md')).toString(),
+    install: () => step(`npm install ${basename(file)}`, () => quietly('npm', args))
+  }
+}
+
+/** A file at the top of a package, which npm also takes as a directory. Empty if it is not there. */
+async function readFromPackage(file: string, name: string): Promise<Buffer> {
+  if (statSync(file).isDirectory())
+    return existsSync(join(file, name)) ? readFileSync(join(file, name)) : Buffer.alloc(0)
+  const chunks: Buffer[] = []
+  await list({
+    file,
+    strict: true,
+    filter: (path) => path.slice(path.indexOf('/') + 1) === name,
+    onReadEntry: (entry) => void entry.on('data', (chunk) => void chunks.push(chunk))
+  }).catch((cause: Error) => {
+    throw new UsageError(`${file} cannot be read as a package: ${cause.message}`, FILE_HINT, { cause })
+  })
+  return Buffer.concat(chunks)
 }

@@ -58,13 +58,17 @@ onProvider(
     const waiting = await submit('import swarm; print(6 * 7)')
 
     const log = join(upstream, 'CHANGELOG.md')
-    writeFileSync(log, readFileSync(log, 'utf8').replace('## Unreleased\n', '## Unreleased\n\n- Something new.\n'))
+    const added = '## Unreleased\n\n- Something new.\n\n### Security\n\n- Something safer.\n'
+    writeFileSync(log, readFileSync(log, 'utf8').replace('## Unreleased\n', added))
     writeFileSync(join(upstream, 'node', 'added.ts'), '')
     git(upstream, 'add', '.')
     git(upstream, 'commit', '--quiet', '--message=second')
     const updated = await requester.runInClone('update', '--yes')
     t.is(updated.code, 0, updated.stderr)
-    t.regex(updated.stdout, /^updated swarm .* → .*\n\nUnreleased\n- Something new\.\n$/)
+    t.regex(
+      updated.stdout,
+      /^Security: Unreleased\n- Something safer\.\n\nupdated swarm .* → .*\n\nUnreleased\n- Something new\.\n$/
+    )
     t.regex(updated.stderr, /the node is running .* now \(pid \d+\); 2 jobs of yours keep running/)
     t.regex((await provider.run('status')).stdout, /newer version +\S+ \(\w+\) is in .*clone/)
 

@@ -7,30 +7,45 @@ import { COMMANDS_FOLDER, INSTALLED_IN, IS_PACKAGE, TYPED } from '../../../core/
 import { quietly, step } from '../../setup/progress.mjs'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
-import { wrapped } from '../../format/table.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
-import { printJson, type Sink } from '../../terminal/output.ts'
+import { printJson } from '../../terminal/output.ts'
+import { canAsk } from '../../terminal/question.ts'
 import { deadlineOf } from '../own-node/drain.ts'
-import { type Change, newEntries } from './changes.ts'
-import { updateClone } from './clone.ts'
-import { updatePackage } from './package.ts'
+import { askYesNo } from '../run/progress/confirm.ts'
+import { isNotice, newEntries } from './changes.ts'
+import { printChanges, printNotices } from './changes-text.ts'
+import { prepareClone } from './clone.ts'
+import { preparePackage } from './package.ts'
 import { restartNode, type RestartFlags } from './restart.ts'
 
 export async function update(invocation: Invocation<RestartFlags>): Promise<number> {
   const { args, flags, output } = invocation
   const deadlineMs = deadlineOf(flags)
   const source = { root: INSTALLED_IN, isPackage: IS_PACKAGE }
-  const [from, log] = [await versionIn(source), changelog()]
-  if (IS_PACKAGE) await updatePackage(INSTALLED_IN, args[0])
-  else if (args[0] === undefined) await updateClone(INSTALLED_IN)
-  else throw new UsageError(`${INSTALLED_IN} is a clone, which needs no package file`, `${TYPED.swarm} update`)
+  const from = await versionIn(source)
+  if (!IS_PACKAGE && args[0] !== undefined)
+    throw new UsageError(`${INSTALLED_IN} is a clone, which needs no package file`, `${TYPED.swarm} update`)
+  const prepared = IS_PACKAGE ? await preparePackage(INSTALLED_IN, args[0]) : await prepareClone(INSTALLED_IN)
+  const changes = newEntries(changelog(), prepared.changelog)
+  printNotices(output.json ? output.err : output.out, changes)
+  if (changes.some(isNotice) && !(await agrees(invocation))) {
+    output.err.line(`nothing was changed; the version is still ${from}`)
+    return ExitCode.ok
+  }
+  await prepared.install()
   const to = await versionIn(source)
   if (from !== to) await updateEnvironment(invocation)
-  const changes = newEntries(log, changelog())
   if (!output.json) printChanges(output.out, from, to, changes)
   const { exitCode, node } = await restartNode(invocation, deadlineMs)
   if (output.json) printJson(output, { from, to, changes, node })
   return exitCode
+}
+
+/** Scripts are not asked. */
+async function agrees({ flags, output }: Invocation<RestartFlags>): Promise<boolean> {
+  if (flags.yes === true || flags.drain === true || !canAsk(output)) return true
+  return await askYesNo(output.err, 'Update now?', true, new AbortController().signal, true)
 }
 
 /** Brings what a provider needs to the new version, if it was set up here before. */
@@ -47,14 +62,5 @@ function changelog(): string {
     return readFileSync(join(INSTALLED_IN, 'CHANGELOG.md'), 'utf8')
   } catch {
     return ''
-  }
-}
-
-function printChanges({ line, colors, width }: Sink, from: string, to: string, changes: readonly Change[]): void {
-  if (from === to) return line(`swarm ${to} is the newest version here`)
-  line(`updated swarm ${from} → ${colors.bold(to)}`)
-  for (const [release, entries] of Map.groupBy(changes, (change) => change.release)) {
-    line(`\n${colors.bold(plain(release))}`)
-    for (const { text } of entries) line(`- ${wrapped(plain(text), width - 2).replaceAll('\n', '\n  ')}`)
   }
 }
