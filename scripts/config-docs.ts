@@ -10,6 +10,7 @@ import {
   CONFIG_KEYS,
   type ConfigGroup,
   defaultText,
+  defaultWithUnit,
   flagOf,
   groupOf,
   variableOf
@@ -31,12 +32,24 @@ const INTRODUCTION = [
   '',
   '1. a flag of `swarm start`;',
   '2. an environment variable, or a line in the `.env` file of a Git clone (copy [`.env.example`](../../.env.example));',
-  '3. `config.json` in the data directory, which `swarm provider set` writes.',
+  '3. `config.json` in the data directory, which `swarm config set` and `swarm provider set` write.',
   '',
   'The exception is [`only`](../guides/privacy.md): a flag or variable can narrow its saved value, but cannot widen it.',
   '',
   '`swarm config` prints every setting with its value and source. An unknown environment variable that starts with `SWARM_` is',
-  'an error, and Swarm suggests the closest name. Durations are written like `90s`, `10m` or `7d`. Lists are comma-separated.'
+  'an error, and Swarm suggests the closest name. Lists are comma-separated.',
+  '',
+  'A setting has the same name in every command, and times and sizes have units:',
+  '',
+  '```sh',
+  'swarm start --memory 8GB --max-term 24h',
+  'swarm provider set --max-term 24h',
+  'swarm config set max-term 24h',
+  '```',
+  '',
+  'Times are written like `90s`, `10m` or `7d`, and sizes like `512MB`, `8GB` or `8GiB`. A size is rounded up to whole MiB, or to',
+  'whole GiB if its variable ends in `_GIB`. Variables take units too. A bare number there has the unit that ends the name, or',
+  'else is milliseconds. Keys of `config.json` follow the variables: `SWARM_MEMORY_MIB` is `memoryMib`.'
 ]
 
 const HEADINGS: Record<ConfigGroup, string> = {
@@ -60,7 +73,7 @@ export function envExample(): string {
       lines.push(
         '',
         `# ${setting.description}.`,
-        `# Accepted: ${setting.kind.accepted}. Default: ${defaultText(key)}.`,
+        `# Accepted: ${setting.kind.accepted}. Default: ${defaultWithUnit(key)}.`,
         `#${variableOf(key)}=${written}`
       )
     }
@@ -82,7 +95,7 @@ export function settingsPage(): string {
 }
 
 function row(key: (typeof CONFIG_KEYS)[number]): string {
-  return line(`\`${variableOf(key)}\``, `\`${flagOf(key)}\``, defaultText(key), settingOf(key).description)
+  return line(`\`${variableOf(key)}\``, `\`${flagOf(key)}\``, defaultWithUnit(key), settingOf(key).description)
 }
 
 function line(...cells: string[]): string {

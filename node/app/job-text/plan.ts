@@ -43,7 +43,7 @@ export function savedLine(rows: readonly PlanRow[]): string {
   if (older.length > 0)
     return `an older version of Swarm runs on ${listed(older.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
   const where = chosen.length === 1 ? 'this machine' : 'a second provider'
-  return `saved files are copied to ${where} and restored if a provider is lost: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --saved-mib is lower`
+  return `saved files are copied to ${where} and restored if a provider is lost: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower`
 }
 
 /** Notes on chosen providers that cannot stream datasets, that is, list all files and block reads until they arrive. */

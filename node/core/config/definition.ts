@@ -15,6 +15,8 @@ export const HELP_HEADINGS = {
 
 /** One setting. */
 export interface Setting<T> {
+  /** Its name in commands, if its key without the unit would be unclear. */
+  name?: string
   kind: Kind<NonNullable<T>>
   /** A function if the default depends on the machine. */
   default: T | ((env: NodeJS.ProcessEnv) => T)

@@ -1,10 +1,8 @@
 /** The types of settings: how each is parsed from text, and how messages describe what it accepts. */
-import { totalmem } from 'node:os'
 import * as z from 'zod'
 import { parseClaimedGpus, isNoGpu } from '../../../protocol/fit/gpu-grammar.ts'
 import { isIndexEntry } from '../../../protocol/fit/indexes.ts'
 import { commaList } from '../text/comma-list.ts'
-import { DAY_MS, formatDuration, parseDuration } from '../text/duration.ts'
 import { absoluteTarget, splitTargets, TARGETS } from '../notify/target.ts'
 import { ALLOWED, allowedEntry } from '../offering/allowed.ts'
 import { HOURS, parseHours } from '../offering/hours.ts'
@@ -30,10 +28,9 @@ export interface Kind<T> {
   write: (value: T) => string
   /** Whether nobody may read its value in lists and messages. */
   isSecret?: true
+  /** For a time or size: `accepted` and `write` under a name that does not say the unit. */
+  withUnit?: { accepted: string; write: (value: number) => string }
 }
-
-/** 365 days. Timers could take more, but a longer duration is a typing error. */
-const MAX_DURATION_MS = 365 * DAY_MS
 
 /** Text that matches a pattern, which also bounds its length. */
 export function text(pattern: RegExp, accepted: string, placeholder: string): Kind<string> {
@@ -93,12 +90,6 @@ export function integer(min: number, max: number, placeholder = 'N'): Kind<numbe
   return { schema, accepted: `a whole number from ${min} to ${max}`, placeholder, write: String }
 }
 
-/** At most 90 % of the host's memory, because the system and the node itself need the rest. */
-export const memoryMib: Kind<number> = {
-  ...integer(256, Math.floor((totalmem() / 1024 / 1024) * 0.9), 'MIB'),
-  accepted: "a whole number of MiB from 256 to 90 % of this machine's memory"
-}
-
 /** True or false. A flag without a value means true, and `--no-…` means false. */
 export const boolean: Kind<boolean> = {
   schema: z.union([
@@ -108,18 +99,6 @@ export const boolean: Kind<boolean> = {
   accepted: 'true or false',
   placeholder: '',
   write: String
-}
-
-/** Milliseconds, written with a unit: `90s`, `10m`, `24h`, `7d`. A bare number is milliseconds. */
-export function duration(minMs: number, maxMs: number = MAX_DURATION_MS): Kind<number> {
-  const read = (text: string): number => parseDuration(/\d$/.test(text) ? `${text}ms` : text)
-  const parsed = z.union([z.number(), z.string().trim().transform(read)])
-  return {
-    schema: parsed.pipe(z.number().int().min(minMs).max(maxMs)),
-    accepted: `a duration from ${formatDuration(minMs)} to ${formatDuration(maxMs)}, like 90s, 10m${maxMs < MAX_DURATION_MS ? ' or 1h' : ', 24h or 7d'}`,
-    placeholder: 'DURATION',
-    write: formatDuration
-  }
 }
 
 /** A path, which becomes absolute. `~` is the home folder, and relative paths start at the current folder. */

@@ -1,13 +1,26 @@
 /** Shows settings as flags of a command, and as the rows of `swarm config`. */
 import { HELP_HEADINGS } from './definition.ts'
+import { ConfigError } from './errors.ts'
 import type { ConfigSource, LoadedConfig } from './load.ts'
-import { defaultOf, HIDDEN, settingOf } from './setting.ts'
-import { CONFIG_KEYS, flagOf, groupOf, variableOf, type Config, type ConfigGroup, type ConfigKey } from './table.ts'
+import { defaultOf, HIDDEN, parseWithUnit, settingOf } from './setting.ts'
+import {
+  CONFIG_KEYS,
+  flagOf,
+  groupOf,
+  keyFlagOf,
+  nameOf,
+  variableOf,
+  type Config,
+  type ConfigGroup,
+  type ConfigKey
+} from './table.ts'
 
 /** One flag, as commander's `new Option(flags, description)` takes it. */
 export interface ConfigOption {
   key: ConfigKey
   flags: string
+  /** The spelling with the unit in its name, which help does not show. */
+  hiddenFlags?: string
   description: string
   /** Its heading in `--help`. */
   heading: string
@@ -24,10 +37,11 @@ export function configOptions(keys: readonly ConfigKey[] = CONFIG_KEYS): ConfigO
     return {
       key,
       flags: `${flag}${value}`,
+      ...(keyFlagOf(key) !== flag && { hiddenFlags: `${keyFlagOf(key)}${value}` }),
       heading: HELP_HEADINGS[topic],
       description: isOff
         ? `do not ${description} (${variableOf(key)}=false)`
-        : `${description} (default: ${defaultText(key)}; ${variableOf(key)})`
+        : `${description} (default: ${defaultWithUnit(key)}; ${variableOf(key)})`
     }
   })
   return Object.values(HELP_HEADINGS).flatMap((heading) => options.filter((option) => option.heading === heading))
@@ -39,10 +53,24 @@ interface ParsedCommand {
   getOptionValueSource: (name: string) => string | undefined
 }
 
-/** The settings that were given as flags, without commander's own defaults, such as `mdns: true` for a flag `--no-mdns`. */
+/**
+ * The settings that were given as flags, without commander's own defaults, such as `mdns: true` for a flag `--no-mdns`.
+ * @throws ConfigError if a time or size is not accepted, or is given under both of its names
+ */
 export function givenFlags(command: ParsedCommand): Record<string, unknown> {
-  const given = Object.entries(command.opts()).filter(([name]) => command.getOptionValueSource(name) === 'cli')
-  return Object.fromEntries(given.filter(([name]) => (CONFIG_KEYS as readonly string[]).includes(name)))
+  const valueOf = (name: string): unknown =>
+    command.getOptionValueSource(name) === 'cli' ? command.opts()[name] : undefined
+  const given: Record<string, unknown> = {}
+  for (const key of CONFIG_KEYS) {
+    if (valueOf(key) !== undefined) given[key] = valueOf(key)
+    const attribute = nameOf(key).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
+    const text = valueOf(attribute)
+    if (attribute === key || typeof text !== 'string') continue
+    if (key in given)
+      throw new ConfigError(flagOf(key), text, 'only one of them', { problem: `${keyFlagOf(key)} is the same setting` })
+    given[key] = parseWithUnit(key, text, flagOf(key))
+  }
+  return given
 }
 
 /** The default, in words that are true on every machine. */
@@ -53,7 +81,18 @@ export function defaultText(key: ConfigKey): string {
   return text === '' ? 'none' : text
 }
 
-/** One row of `swarm config`. `value` is text that a flag or variable would accept. */
+/** The default as `--help` and the manual show it. */
+export function defaultWithUnit(key: ConfigKey): string {
+  return addUnit(key, defaultText(key))
+}
+
+/** Makes the `value` of a row fit the setting's name: `2048` → `2GiB`. */
+export function addUnit(key: ConfigKey, value: string): string {
+  const { withUnit } = settingOf(key).kind
+  return withUnit !== undefined && /^\d+$/.test(value) ? withUnit.write(Number(value)) : value
+}
+
+/** One row of `swarm config --json`. `value` is text that its `flag` and `variable` would accept. */
 export interface ConfigRow {
   key: ConfigKey
   group: ConfigGroup
@@ -72,7 +111,7 @@ export function listConfig({ config, sources }: LoadedConfig): ConfigRow[] {
       key,
       group: groupOf(key),
       variable: variableOf(key),
-      flag: flagOf(key),
+      flag: keyFlagOf(key),
       value: shownValue(key, config[key]),
       source: sources[key],
       description

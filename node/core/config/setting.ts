@@ -22,6 +22,21 @@ export function parseSetting<K extends ConfigKey>(key: K, raw: unknown, field: s
   throw new ConfigError(field, value, kind.accepted, { cause: result.error })
 }
 
+/**
+ * Parses what was typed under a setting's name. The name has no unit, so a time or size other than 0 needs one.
+ * @throws ConfigError
+ */
+export function parseWithUnit<K extends ConfigKey>(key: K, text: string, field: string): Config[K] {
+  const { schema, withUnit } = settingOf(key).kind
+  if (withUnit === undefined) return parseSetting(key, text, field)
+  const typed = pastedValue(text).trim()
+  if (/^[\d.]+$/.test(typed) && Number(typed) !== 0)
+    throw new ConfigError(field, text, withUnit.accepted, { problem: `'${typed}' has no unit` })
+  const result = schema.safeParse(typed)
+  if (!result.success) throw new ConfigError(field, text, withUnit.accepted, { cause: result.error })
+  return result.data as Config[K]
+}
+
 function cleaned(raw: unknown): unknown {
   return typeof raw === 'string' ? pastedValue(raw) : raw
 }

@@ -33,8 +33,25 @@ export function variableOf(key: ConfigKey): string {
   return `SWARM_${key.replaceAll(/[A-Z]/g, '_$&').toUpperCase()}`
 }
 
+/** The name in commands, which has no unit: `meshPorts` → `mesh-ports`, `maxTermMs` → `max-term`. */
+export function nameOf(key: ConfigKey): string {
+  return CONFIG_TABLE[key].name ?? dashed(key.replace(/(Ms|Days|Mib|Gib)$/, ''))
+}
+
 /** `meshPorts` → `--mesh-ports`. The flag of a setting that is on by default switches it off: `mdns` → `--no-mdns`. */
 export function flagOf(key: ConfigKey): string {
-  const { default: value } = CONFIG_TABLE[key]
-  return `--${value === true ? 'no-' : ''}${key.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
+  return flagNamed(key, nameOf(key))
+}
+
+/** The flag that spells out the key, such as `--memory-mib`. Where it is not `flagOf`, it works as a hidden alias. */
+export function keyFlagOf(key: ConfigKey): string {
+  return flagNamed(key, dashed(key))
+}
+
+function flagNamed(key: ConfigKey, name: string): string {
+  return `--${CONFIG_TABLE[key].default === true ? 'no-' : ''}${name}`
+}
+
+function dashed(key: string): string {
+  return key.replaceAll(/[A-Z]/g, '-$&').toLowerCase()
 }

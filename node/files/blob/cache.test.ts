@@ -192,7 +192,7 @@ test('a full cache names the setting to raise, and deletes nothing', async (t) =
     error.message,
     /cache full: 1 MiB more would exceed the limit of 1 MiB, of which 1 MiB are used by running jobs/
   )
-  t.regex(error.message, /SWARM_BLOB_CACHE_MIB \(--blob-cache-mib\)/)
+  t.regex(error.message, /SWARM_BLOB_CACHE_MIB \(--blob-cache\)/)
   t.truthy(await cache.find(idle.manifest.digest), 'nothing was deleted in vain')
   t.is((await cache.hold(held.manifest, 'third')).have.count, 20)
   await cache.close()

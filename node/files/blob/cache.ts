@@ -400,6 +400,6 @@ function full(sizeBytes: number, held: number, maxBytes: number, by = 'running j
   const used = held === 0 ? '' : `, of which ${mib(held)} are used by ${by}`
   return new BlobError(
     BlobErrorCode.cacheFull,
-    `cache full: ${mib(sizeBytes)} more would exceed the limit of ${mib(maxBytes)}${used}; raise SWARM_BLOB_CACHE_MIB (--blob-cache-mib)`
+    `cache full: ${mib(sizeBytes)} more would exceed the limit of ${mib(maxBytes)}${used}; raise SWARM_BLOB_CACHE_MIB (--blob-cache)`
   )
 }

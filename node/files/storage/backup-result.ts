@@ -29,7 +29,7 @@ export async function unpackBackup(
     const files = await listFiles(store)
     if (files.size === 0) return undefined
     const sizeBytes = [...files.values()].reduce((sum, entry) => sum + entry.sizeBytes, 0)
-    if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result-mib')
+    if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
     const { folder } = await fillFresh(parent, outputFolderName(row, [row]), 1, async (partial) => {
       for (const [path, { sha256 }] of files) {
         await makeFolder(dirname(join(partial, path)))

@@ -25,6 +25,6 @@ test('a result that is larger than this node takes is not asked for, and the set
     record,
     new AbortController().signal
   )
-  t.like(row, { missing: true, reason: 'it has 1048576 MiB, but --max-result-mib allows 1024 MiB here' })
+  t.like(row, { missing: true, reason: 'it has 1048576 MiB, but --max-result allows 1024 MiB here' })
   t.false(isRetryable)
 })

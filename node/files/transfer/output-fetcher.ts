@@ -79,7 +79,7 @@ export class OutputFetcher {
       return { row: { ...unpacked, sizeBytes: kept.sizeBytes, kept }, isRetryable: false }
     try {
       if (blob.sizeBytes > maxBytes * (1 + PACKING_SHARE))
-        throw new Error(`it has ${formatMib(blob.sizeBytes)}, but --max-result-mib allows ${formatMib(maxBytes)} here`)
+        throw new Error(`it has ${formatMib(blob.sizeBytes)}, but --max-result allows ${formatMib(maxBytes)} here`)
       await blobs.obtain(blob, resultOwner(job), clock.wallMs(), async (part) => {
         await checkRoom(part, blob)
         const onBytes = this.#teller(effect, output)

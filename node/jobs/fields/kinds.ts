@@ -7,6 +7,7 @@ import { resolve } from 'node:path'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
 import { DURATION, parseDuration } from '../../core/text/duration.ts'
+import { parseSize, SIZE } from '../../core/text/size.ts'
 import { ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isPlace } from '../../files/data/address.ts'
 import { isUrl } from '../../files/buckets/address.ts'
@@ -67,9 +68,7 @@ export interface Described {
   meaning: string
 }
 
-const UNIT_BYTES: Record<string, number> = { MB: 1e6, GB: 1e9, TB: 1e12, MIB: 2 ** 20, GIB: 2 ** 30, TIB: 2 ** 40 }
 const COST = /^\d+(\.\d+)?( ?[A-Za-z]{3,4})?$/
-const SIZE = /^(\d+(?:\.\d+)?)([MGTmgt][iI]?[Bb])$/
 
 /** NaN for text that is not a number. */
 function numberOf(written: string | number): number {
@@ -159,10 +158,7 @@ export const memory: Kind<string, number> = kind(
   'a number with a unit, like 512MB, 4GB or 4GiB',
   'SIZE',
   { type: 'text', pattern: SIZE },
-  (written) => {
-    const [, digits, unit = ''] = SIZE.exec(written) ?? []
-    return Math.ceil((Number(digits) * (UNIT_BYTES[unit.toUpperCase()] ?? 0)) / 2 ** 20) || undefined
-  },
+  (written) => Math.ceil(parseSize(written) / 2 ** 20) || undefined,
   WHOLE
 )
 

@@ -2,6 +2,7 @@
 import * as z from 'zod'
 import { ConfigError } from '../../core/config/errors.ts'
 import * as kinds from '../../core/config/kinds.ts'
+import { duration } from '../../core/config/quantities.ts'
 import { readTextFile } from '../../core/disk/text-file.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { MAX_MACHINES } from '../tokens/token-node.ts'
@@ -21,13 +22,13 @@ function field<T>({ schema, accepted }: kinds.Kind<T>): z.ZodType<T> {
 const FileSchema = z.strictObject({
   // The pool is one of its token's machines.
   max: field(kinds.integer(1, MAX_MACHINES - 1)),
-  idle: field(kinds.duration(1000)).default(2 * MINUTE_MS),
-  startTimeout: field(kinds.duration(1000)).default(10 * MINUTE_MS),
+  idle: field(duration(1000)).default(2 * MINUTE_MS),
+  startTimeout: field(duration(1000)).default(10 * MINUTE_MS),
   gpus: field(kinds.claimedGpus),
   claimed: z.boolean().default(false),
   cpus: z.number().positive().max(4096),
   memoryMib: z.int().min(256),
-  maxTime: field(kinds.duration(1000)).optional(),
+  maxTime: field(duration(1000)).optional(),
   ...BACKENDS
 })
 

@@ -180,6 +180,6 @@ function tooLarge(name: string, maxBytes: number): ImageUseError {
   const limit = `${Math.floor(maxBytes / 2 ** 20)} MiB`
   return new ImageUseError(
     ImageUseErrorCode.full,
-    `${name} unpacks to more than ${limit}, and this provider has no more space for it (--image-mib)`
+    `${name} unpacks to more than ${limit}, and this provider has no more space for it (--image-cache)`
   )
 }

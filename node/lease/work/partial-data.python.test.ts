@@ -153,7 +153,7 @@ test('a full cache drops the layers of an earlier partition, and then names its 
   await check(8 * MIB, 12 * MIB)
   t.true(rangeFiles(model.cache).reduce((sum, file) => sum + statSync(file).size, 0) <= 6 * MIB)
   await t.throwsAsync(python(`w.read("${FILE}", ${3 * MIB}, ${5 * MIB})`), { message: /WeightsError/ })
-  t.regex((await failed).message, /cache full.*--blob-cache-mib/)
+  t.regex((await failed).message, /cache full.*--blob-cache/)
   t.is(dataCause(await failed), EndCause.preparing)
 })
 

@@ -71,7 +71,7 @@ function checkSize(model: KnownModel, copies: number, config: Context['config'])
     )
   const bytes = files.reduce((sum, { sizeBytes = 0 }) => sum + sizeBytes, 0) * (copies + OTHER_RESULTS_SHARE)
   const mib = Math.ceil(bytes / MIB)
-  const setting = `swarm start --max-result-mib ${mib}`
+  const setting = `swarm start --max-result ${mib}MiB`
   if (bytes > maxResultBytes(config))
     throw new UsageError(
       `the export has about ${mib} MiB, but your node accepts results of up to ${Math.floor(maxResultBytes(config) / MIB)} MiB`,

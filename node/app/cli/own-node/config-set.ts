@@ -4,12 +4,13 @@ import {
   CONFIG_KEYS,
   type ConfigKey,
   configFileOf,
+  nameOf,
   patchConfigFile,
   resolveConfig,
   variableOf
 } from '../../../core/config/index.ts'
 import { hasRootSettings } from '../../../core/config/root-settings.ts'
-import { parseSetting } from '../../../core/config/setting.ts'
+import { parseSetting, parseWithUnit } from '../../../core/config/setting.ts'
 import { CONSENT } from '../../../core/offering/sandbox.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -20,7 +21,9 @@ import { printJson, warn } from '../../terminal/output.ts'
 /** Without a value, the setting gets its default again. */
 export async function saveSetting({ args: [name = '', text], flags, env, output }: Invocation<unknown>): Promise<void> {
   const key = keyOf(name)
-  const value = text === undefined ? undefined : parseSetting(key, text, key)
+  // The keys of config.json take bare numbers, as the file does.
+  const parse = name === key ? parseSetting : parseWithUnit
+  const value = text === undefined ? undefined : parse(key, text, name)
   // The saved settings are not loaded, so that a bad one can be corrected.
   const { config, sources } = resolveConfig({ flags: { dataDir: flags.dataDir }, env })
   const file = configFileOf(config.dataDir)
@@ -38,14 +41,14 @@ export async function saveSetting({ args: [name = '', text], flags, env, output 
   if (sources[key] === 'environment') warn(err, `${variableOf(key)} is set, and takes precedence`)
   if (key === 'monthlyLimit') warn(err, 'to change the limit of a running node, use `swarm limit`')
   if (output.json) return printJson(output, { key, file })
-  err.line(`${text === undefined ? 'reset' : 'saved'} ${key} for the next start; a running node keeps its settings`)
+  err.line(`${text === undefined ? 'reset' : 'saved'} ${name} for the next start; a running node keeps its settings`)
 }
 
 function keyOf(name: string): ConfigKey {
-  if (name === 'dataDir') throw new UsageError('dataDir cannot be saved', 'use --data-dir or SWARM_DATA_DIR')
-  const key = CONFIG_KEYS.find((each) => each === name)
+  const key = CONFIG_KEYS.find((each) => each === name || nameOf(each) === name)
+  if (key === 'dataDir') throw new UsageError(`${name} cannot be saved`, 'use --data-dir or SWARM_DATA_DIR')
   if (key !== undefined) return key
-  const nearest = nearestName(name, CONFIG_KEYS)
+  const nearest = nearestName(name, [...CONFIG_KEYS.map(nameOf), ...CONFIG_KEYS])
   throw new UsageError(
     `there is no setting '${name}'`,
     nearest === undefined ? '`swarm config` lists them' : `did you mean ${nearest}?`

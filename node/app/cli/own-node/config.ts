@@ -1,6 +1,6 @@
 /** `swarm config`: prints all settings, their values, and where each value comes from. */
-import { listConfig, loadConfig } from '../../../core/config/index.ts'
-import type { ConfigRow } from '../../../core/config/options.ts'
+import { flagOf, listConfig, loadConfig, nameOf } from '../../../core/config/index.ts'
+import { addUnit, type ConfigRow } from '../../../core/config/options.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -17,12 +17,13 @@ export async function showConfig({ flags, env, output }: Invocation<unknown>): P
   if (output.json) return printJson(output, { file, settings: rows, warnings: loaded.warnings })
   const { out, err } = output
   const { dim, bold } = out.colors
-  printTable(out, rows, [
-    { head: 'SETTING', cell: ({ key }) => key },
+  const shown = rows.map((row) => ({ ...row, value: addUnit(row.key, row.value) }))
+  printTable(out, shown, [
+    { head: 'SETTING', cell: ({ key }) => nameOf(key) },
     { head: 'VALUE', least: 14, cell: ({ source, value }) => (source === 'default' ? value : bold(value)) },
     { head: 'FROM', leaveOut: 2, cell: ({ source }) => (source === 'default' ? dim(source) : source) },
     { head: 'VARIABLE', leaveOut: 3, cell: ({ variable }) => variable },
-    { head: 'START FLAG', leaveOut: 1, cell: ({ flag }) => flag }
+    { head: 'START FLAG', leaveOut: 1, cell: ({ key }) => flagOf(key) }
   ])
   err.line(
     err.colors.dim(

@@ -13,7 +13,7 @@ import { internalError, UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { printJson, warn } from '../../terminal/output.ts'
-import { dataHosts, ifGiven, hours, images, region, time, whole } from '../../submit/job/values.ts'
+import { dataHosts, ifGiven, hours, images, region } from '../../submit/job/values.ts'
 import { allowText, offer } from '../own-node/status.ts'
 import { configuredPrice, type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
 
@@ -58,8 +58,8 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   const before = client === undefined ? undefined : await answer(client.status.$get())
   const { config: saved } = loadConfig({ dataDir: place.dataDir }, env)
   // Peers that a flag of the running node allows are not allowed at later starts.
-  const later = readPatch(flags, saved.allow, before?.peer)
-  const patch = before === undefined ? later : readPatch(flags, before.provider.settings.allow, before.peer)
+  const later = await readPatch(flags, saved.allow, before?.peer)
+  const patch = before === undefined ? later : await readPatch(flags, before.provider.settings.allow, before.peer)
   const file = configFileOf(place.dataDir)
   // The sandbox, the running node and the file change one after the other, so the later checks come first.
   checkConfigPatch(file, savedOffer(later))
@@ -105,19 +105,24 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   )
 }
 
-function readPatch(flags: ProviderFlags, allow: readonly string[], self: string | undefined): Patch {
+async function readPatch(flags: ProviderFlags, allow: readonly string[], self: string | undefined): Promise<Patch> {
+  const { parseSetting, parseWithUnit } = await import('../../../core/config/setting.ts')
   const isAboutPeople = flags.allow !== undefined || flags.disallow !== undefined
   const read = {
     ...ifGiven(flags.price, readPrice),
     chargeFriends: ifGiven(flags.chargeFriends, readChargeFriends),
     region: ifGiven(flags.region, (value) => (value === '' ? '' : region('--region', value))),
     name: flags.name,
-    maxTermMs: ifGiven(flags.maxTerm, (value) => time('--max-term', value)),
+    maxTermMs: ifGiven(flags.maxTerm, (value) => parseWithUnit('maxTermMs', value, '--max-term')),
     hours: ifGiven(flags.hours, (value) => hours('--hours', value)),
     powerLimit: flags.powerLimit === 'none' ? '' : flags.powerLimit,
     images: ifGiven(flags.images, (value) => images('--images', value)),
     dataHosts: ifGiven(flags.dataHosts, (value) => dataHosts('--data-hosts', value)),
-    maxArchiveBytes: ifGiven(flags.maxArchive, (value) => whole('--max-archive', value, 1, 65_536) * 2 ** 20),
+    // Scripts rely on a bare number meaning MiB here.
+    maxArchiveBytes: ifGiven(
+      flags.maxArchive,
+      (value) => parseSetting('maxArchiveMib', value, '--max-archive') * 2 ** 20
+    ),
     attach: flags.attach,
     offering: flags.offer,
     allow: isAboutPeople ? changeAllow(self === undefined ? allow : [self, ...allow], flags) : undefined

@@ -49,9 +49,10 @@ export async function addSettings(command: Command): Promise<void> {
   const { configOptions } = await import('../../../core/config/options.ts')
   // It can be repeated for a job, so people repeat it here too.
   const joined = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`)
-  for (const { key, flags, description, heading } of configOptions()) {
+  for (const { key, flags, hiddenFlags, description, heading } of configOptions()) {
     if (key === 'dataDir' || key === 'apiSocket') continue
     const option = new Option(flags, description).helpGroup(heading)
     command.addOption(key === 'notify' ? option.argParser(joined) : option)
+    if (hiddenFlags !== undefined) command.addOption(new Option(hiddenFlags).helpGroup(heading).hideHelp())
   }
 }

@@ -2,15 +2,16 @@ import { DEFAULT_TERMS, MAX_RESTARTS, MAX_RETENTION_MS } from '../../../../proto
 import { MINUTE_MS } from '../../text/duration.ts'
 import { optional, setting } from '../definition.ts'
 import * as kinds from '../kinds.ts'
+import * as quantities from '../quantities.ts'
 
 export const jobs = {
   phaseTimeoutMs: setting<number>({
-    kind: kinds.duration(5000),
+    kind: quantities.duration(5000),
     default: DEFAULT_TERMS.phaseTimeoutMs,
     description: 'Timeout from lease to program start, in addition to the preparation time that providers declare'
   }),
   orphanMs: setting<number>({
-    kind: kinds.duration(10_000),
+    kind: quantities.duration(10_000),
     default: DEFAULT_TERMS.orphanMs,
     description:
       'How long a job can run while its requester is offline before a provider may stop it; at most one hour. With the default, friends keep a job that cannot restart until its time limit'
@@ -38,20 +39,20 @@ export const jobs = {
     description: "Fail this node's jobs if their packages or Python differ from what their project declares"
   }),
   retentionMs: setting<number>({
-    kind: kinds.duration(MINUTE_MS),
+    kind: quantities.duration(MINUTE_MS),
     default: MAX_RETENTION_MS,
     description:
       'How long a result is kept for its requester (providers allow at most 7 days), and the maximum time that the storage of a finished job is kept'
   }),
   historyDays: setting<number>({
-    kind: kinds.integer(1, 36_500, 'DAYS'),
+    kind: quantities.days(1, 36_500),
     default: 1825,
-    description: 'Number of days that this node keeps its own finished jobs in its history'
+    description: 'How long this node keeps its own finished jobs in its history'
   }),
   historyLogsMib: setting<number>({
-    kind: kinds.integer(0, 100_000_000, 'MIB'),
+    kind: quantities.mib(0, 100_000_000),
     default: 5120,
     description:
-      "Disk limit for the logs of this node's finished jobs, in MiB; the oldest logs are deleted first, and their jobs stay in `swarm job list`"
+      "Disk limit for the logs of this node's finished jobs; the oldest logs are deleted first, and their jobs stay in `swarm job list`"
   })
 }

@@ -3,6 +3,7 @@ import { DAY_MS, MINUTE_MS } from '../../text/duration.ts'
 import * as addressKinds from '../address-kinds.ts'
 import { optional, setting } from '../definition.ts'
 import * as kinds from '../kinds.ts'
+import * as quantities from '../quantities.ts'
 import { MAX_PRICE_MICRO } from '../../offering/price.ts'
 
 /** What the address of a model hub looks like, as the source of a pattern. */
@@ -67,10 +68,10 @@ export const provider = {
     description: 'CPU cores reserved for CPU-only jobs on a machine with GPUs; 0 assigns all cores to the GPUs'
   }),
   memoryMib: optional<number>({
-    kind: kinds.memoryMib,
+    kind: quantities.memoryMib,
     defaultText: "80% of the machine's memory",
     topic: 'common',
-    description: "Memory to offer, in MiB; at most 90% of the machine's memory"
+    description: "Memory to offer; at most 90% of the machine's memory"
   }),
   hours: setting<string>({
     kind: kinds.hours,
@@ -81,20 +82,20 @@ export const provider = {
       'When this machine accepts jobs, in local time, like 22-8 or "mon-fri 18-8, sat-sun"; jobs whose --max-time does not fit are rejected'
   }),
   overtime: setting<number>({
-    kind: kinds.duration(0),
+    kind: quantities.duration(0),
     default: 0,
     defaultText: 'none',
     description: 'How long jobs may keep running after the end of `--hours`'
   }),
   for: optional<number>({
-    kind: kinds.duration(10_000),
+    kind: quantities.duration(10_000),
     defaultText: 'until it is stopped',
     topic: 'common',
     description:
       'How long the node runs, like 8h; it drains in time, so that checkpoints and results leave before it exits'
   }),
   shutdownTimeout: optional<number>({
-    kind: kinds.duration(2000, DAY_MS),
+    kind: quantities.duration(2000, DAY_MS),
     defaultText: 'jobs get their full grace period',
     description:
       "Time from SIGTERM or SIGUSR1 until the node has exited; set it to the timeout of `docker stop`, Slurm's KillWait or the pod's grace period"
@@ -123,17 +124,17 @@ export const provider = {
       'GPU power limit while a job is running: 250W for all GPUs, or 0:250W,2:300W per GPU; the previous limit is restored afterward'
   }),
   leaveFreeGib: setting<number>({
-    kind: kinds.integer(0, 1_000_000, 'GIB'),
+    kind: quantities.gib(0, 1_000_000),
     default: 0,
     defaultText: '5% of the disk or 2 GiB, whichever is larger',
     topic: 'disk',
-    description: 'Disk space that Swarm and its jobs must leave free, in GiB'
+    description: 'Disk space that Swarm and its jobs must leave free'
   }),
   monthlyTrafficGib: setting<number>({
-    kind: kinds.integer(0, 1_000_000, 'GIB'),
+    kind: quantities.gib(0, 1_000_000),
     default: 0,
     defaultText: 'no limit',
-    description: 'Monthly limit on traffic for other nodes, in GiB; counts jobs, relaying, files and models'
+    description: 'Monthly limit on traffic for other nodes; counts jobs, relaying, files and models'
   }),
   region: setting<string>({
     kind: kinds.text(/^([a-z0-9]+(-[a-z0-9]+)*)?$/, 'lower-case words joined by dashes, like eu or us-west', 'REGION'),
@@ -161,20 +162,20 @@ export const provider = {
     description: 'Price per GPU hour in millionths of a credit; it is only recorded, and no money is transferred'
   }),
   maxArchiveMib: setting<number>({
-    kind: kinds.integer(1, 64 * 1024, 'MIB'),
+    kind: quantities.mib(1, 64 * 1024),
     default: 512,
     topic: 'disk',
-    description: "Maximum size of a job's packed working directory, in MiB"
+    description: "Maximum size of a job's packed working directory"
   }),
   maxResultMib: optional<number>({
-    kind: kinds.integer(1, 16 * 1024 * 1024, 'MIB'),
-    defaultText: '65536, or `--max-archive-mib` if that is set lower',
+    kind: quantities.mib(1, 16 * 1024 * 1024),
+    defaultText: '64GiB, or `--max-archive` if that is set lower',
     topic: 'disk',
     description:
-      'Maximum size of a job result per provider, in MiB; applies to results that this machine sends and to those that it downloads for its own jobs'
+      'Maximum size of a job result per provider; applies to results that this machine sends and to those that it downloads for its own jobs'
   }),
   maxGrace: setting<number>({
-    kind: kinds.duration(0),
+    kind: quantities.duration(0),
     default: 5 * MINUTE_MS,
     description:
       'Maximum grace period for a stopped program to save its work, regardless of what the job requests; it is billed only if the job pays money, and then not its first 37 s'
@@ -191,30 +192,32 @@ export const provider = {
       "Let friends and the members of a private network see Swarm's use of the GPUs and this machine's warning codes in `swarm machines`"
   }),
   storageMib: setting<number>({
-    kind: kinds.integer(1, 64 * 1024 * 1024, 'MIB'),
+    name: 'max-storage',
+    kind: quantities.mib(1, 64 * 1024 * 1024),
     default: 20 * 1024,
     topic: 'disk',
     description:
-      'Disk limit for the storage of one job (`$SWARM_STORAGE`, such as checkpoints), and for the storage of all finished jobs combined, in MiB'
+      'Disk limit for the storage of one job (`$SWARM_STORAGE`, such as checkpoints), and for the storage of all finished jobs combined'
   }),
   savedMib: setting<number>({
-    kind: kinds.integer(1, 64 * 1024 * 1024, 'MIB'),
+    name: 'max-saved',
+    kind: quantities.mib(1, 64 * 1024 * 1024),
     default: 50 * 1024,
     topic: 'disk',
     description:
-      'Disk limit for the files of one job that are saved in case a provider is lost (`--min-nodes`), and for those of all finished jobs combined, in MiB'
+      'Disk limit for the files of one job that are saved in case a provider is lost (`--min-nodes`), and for those of all finished jobs combined'
   }),
   blobCacheMib: setting<number>({
-    kind: kinds.integer(16, 64 * 1024 * 1024, 'MIB'),
+    kind: quantities.mib(16, 64 * 1024 * 1024),
     default: 20 * 1024,
     topic: 'disk',
-    description: 'Size of the dataset cache, in MiB; the least recently used datasets are evicted first'
+    description: 'Size of the dataset cache; the least recently used datasets are evicted first'
   }),
   uploadCacheMib: setting<number>({
-    kind: kinds.integer(0, 64 * 1024 * 1024, 'MIB'),
+    kind: quantities.mib(0, 64 * 1024 * 1024),
     default: 4096,
     topic: 'disk',
-    description: 'Size of the cache of working directories for incremental uploads, in MiB; 0 keeps none'
+    description: 'Size of the cache of working directories for incremental uploads; 0 keeps none'
   }),
   modelHub: optional<string>({
     kind: kinds.text(new RegExp(`^(${HUB_ADDRESS}|none)$`), 'an address like https://huggingface.co, or none', 'URL'),
@@ -244,25 +247,26 @@ export const provider = {
     description: 'Container images that jobs may use here: on, off, or a list of registries like docker.io,ghcr.io'
   }),
   imageMib: setting<number>({
-    kind: kinds.integer(16, 64 * 1024 * 1024, 'MIB'),
+    name: 'image-cache',
+    kind: quantities.mib(16, 64 * 1024 * 1024),
     default: 50 * 1024,
     topic: 'disk',
-    description:
-      'Size of the cache of unpacked container images, in MiB; the least recently used images are evicted first'
+    description: 'Size of the cache of unpacked container images; the least recently used images are evicted first'
   }),
   volumeMib: setting<number>({
-    kind: kinds.integer(0, 64 * 1024 * 1024, 'MIB'),
+    name: 'volume-cache',
+    kind: quantities.mib(0, 64 * 1024 * 1024),
     default: 50 * 1024,
     topic: 'disk',
-    description: 'Total size of the volumes that are kept for later jobs, in MiB; 0 disables volumes and deletes them'
+    description: 'Total size of the volumes that are kept for later jobs; 0 disables volumes and deletes them'
   }),
   maxTermMs: setting<number>({
-    kind: kinds.duration(MINUTE_MS),
+    kind: quantities.duration(MINUTE_MS),
     default: 7 * DAY_MS,
     description: 'Maximum lease duration for a job on this machine'
   }),
   maxOrphanMs: optional<number>({
-    kind: kinds.duration(MINUTE_MS),
+    kind: quantities.duration(MINUTE_MS),
     defaultText: 'none',
     description: 'The longest that a job on this machine is safe from eviction while its requester is offline'
   }),
@@ -319,11 +323,10 @@ export const provider = {
       "Package indexes that a job's requirements file may use: pytorch for the PyTorch indexes, or URLs; INDEX=MIRROR downloads the packages of an index from a mirror"
   }),
   maxEnvironmentsGib: setting<number>({
-    kind: kinds.integer(1, 10_000, 'GIB'),
+    kind: quantities.gib(1, 10_000),
     default: 20,
     topic: 'disk',
-    description:
-      'Size of the cache of built environments, in GiB; the least recently used environments are evicted first'
+    description: 'Size of the cache of built environments; the least recently used environments are evicted first'
   }),
   environmentsDir: optional<string>({
     kind: kinds.path,

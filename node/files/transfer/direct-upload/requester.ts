@@ -42,7 +42,7 @@ export async function uploadFromProviders(
       const messages = cleanup.use(new Messages(reader, signal))
       const { files, skipped, leftBehind } = await messages.receive(Listing)
       const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
-      if (sizeBytes > MAX_WITH_HOLES * maxBytes) throw new Error('the result exceeds --max-result-mib')
+      if (sizeBytes > MAX_WITH_HOLES * maxBytes) throw new Error('the result exceeds --max-result')
       const order = ordersTo(messages)
       const row = { peer, name, folder: '', sha256, sizeBytes, missing: false, reason: '' }
       return {

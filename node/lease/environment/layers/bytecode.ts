@@ -153,7 +153,7 @@ export class Bytecode {
     const publish = async (): Promise<void> => {
       const lacking = (await uncompiled()).filter((each) => packages.some((other) => other.key === each.key))
       if (!(await store.addBytecode(lacking, bytecode, maxBytes - stamp.sizeBytes)))
-        throw new Error('the bytecode does not fit into --max-environments-gib')
+        throw new Error('the bytecode does not fit into --max-environments')
       const sizeBytes = await this.#link(store, stamp, join(folder, 'layer'))
       await evict(index.keyOf(stamp.lock), emit)
       emit('environment:compiled', { lock: stamp.lock, sizeBytes, ms: wallMs() - startedAt })

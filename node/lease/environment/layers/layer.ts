@@ -181,7 +181,7 @@ function tooLarge(sizeBytes: number, maxBytes: number): LayerError {
   const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`
   return new LayerError(
     LayerErrorCode.full,
-    `the environment takes ${gib(sizeBytes)} but this provider's environment cache holds at most ${gib(maxBytes)} (--max-environments-gib)`
+    `the environment takes ${gib(sizeBytes)} but this provider's environment cache holds at most ${gib(maxBytes)} (--max-environments)`
   )
 }
 

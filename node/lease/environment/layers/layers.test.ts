@@ -123,7 +123,7 @@ test('an environment that is larger than the limit is a problem of this host, an
   const file = pinned('large')
   const want = { lock: file.text, requirements: file.digest, text: file.text, lease: 'l', isForeign: false }
   const error = await t.throwsAsync(layers.use(want, world.emit, never), { code: LayerErrorCode.full })
-  t.regex(error?.message ?? '', /max-environments-gib/)
+  t.regex(error?.message ?? '', /max-environments/)
   t.like(error, { isFinal: false })
   t.deepEqual(await readdir(join(world.dir, 'uses')), [])
   t.deepEqual((await readdir(world.dir)).sort(), ['locks', 'python', 'requirements', 'uses'])

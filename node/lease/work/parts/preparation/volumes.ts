@@ -103,7 +103,7 @@ export class LeaseVolumes {
       if (!isEvicted && record.sizeBytes <= volumes.maxBytes) continue
       const reason =
         record.sizeBytes > volumes.maxBytes
-          ? `its ${Math.ceil(record.sizeBytes / MIB)} MiB exceed this provider's quota of ${volumes.maxBytes / MIB} MiB; its owner can raise --volume-mib`
+          ? `its ${Math.ceil(record.sizeBytes / MIB)} MiB exceed this provider's quota of ${volumes.maxBytes / MIB} MiB; its owner can raise --volume-cache`
           : 'it was removed, or this provider has no room for it'
       await program.say(`${VOLUME_NOTE}${record.name} is not kept: ${reason}`).catch(() => {})
     }
