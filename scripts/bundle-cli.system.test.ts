@@ -49,12 +49,12 @@ test('commands of a clone run from the bundle that a start has made, and an edit
   t.true(status.files < 30, status.loaded)
   t.notRegex(status.loaded, /undici/)
 
-  const program = join(root, 'node', 'app', 'cli', 'program.ts')
-  writeFileSync(program, readFileSync(program, 'utf8').replace('First steps:', 'Fresh steps:'))
-  t.regex((await swarm(['--help'])).stdout, /Fresh steps:/)
+  const help = join(root, 'node', 'app', 'cli', 'short-help.ts')
+  writeFileSync(help, readFileSync(help, 'utf8').replace('Run jobs:', 'Fresh jobs:'))
+  t.regex((await swarm(['--help'])).stdout, /Fresh jobs:/)
 
   await execa(process.execPath, [join(root, 'scripts', 'bundle-cli.ts')])
   const rebuilt = await watched('--help')
-  t.regex(rebuilt.stdout, /Fresh steps:/)
+  t.regex(rebuilt.stdout, /Fresh jobs:/)
   t.is(rebuilt.files, bundled.files)
 })

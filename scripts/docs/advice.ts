@@ -1,10 +1,11 @@
 /** Gives the commands and flags in a message to the CLI's parser, and their literal values to the readers of fields and settings. */
 import { type Command, CommanderError } from 'commander'
 import { createProgram } from '../../node/app/cli/program.ts'
+import { withoutSynonym } from '../../node/app/command/guesses.ts'
 import { readNeeds } from '../../node/app/submit/job/needs.ts'
 import { readAs } from '../../node/app/submit/job/values.ts'
-import { parseSetting } from '../../node/core/config/setting.ts'
-import { CONFIG_KEYS } from '../../node/core/config/table.ts'
+import { parseSetting, parseWithUnit } from '../../node/core/config/setting.ts'
+import { CONFIG_KEYS, flagOf } from '../../node/core/config/table.ts'
 import { type Field, JOB_FIELDS, SERVICE_FIELDS } from '../../node/jobs/fields/table.ts'
 import { HOLE } from './string-literals.ts'
 
@@ -44,7 +45,7 @@ export async function commandProblem(line: string): Promise<string | undefined> 
   // Anywhere but in a flag's value, a hole may be any number of words.
   const words = all.flatMap((word, at) => (takesValue(at - 1) ? word : word.split(HOLE)[0] || []))
   try {
-    await program.parseAsync(words, { from: 'user' })
+    await program.parseAsync(withoutSynonym(words), { from: 'user' })
   } catch (error) {
     if (!(error instanceof Parsed || (error instanceof CommanderError && ACCEPTED.test(error.code))))
       return `${line}: ${(error as Error).message}`
@@ -58,17 +59,18 @@ export function flagProblems(message: string): string[] {
     const option = options.get(flag)
     if (option === undefined) return flag === '--help' ? [] : flag
     if (value === undefined || PLACEHOLDER.test(value) || !option.required) return []
-    const readers = readersOf(option.attributeName(), value)
+    const readers = readersOf(flag, option.attributeName(), value)
     return readers.length === 0 || readers.some(succeeds) ? [] : advice
   })
 }
 
-function readersOf(name: string, value: string): Array<() => unknown> {
+function readersOf(flag: string, name: string, value: string): Array<() => unknown> {
   if (name === 'gpus') return [() => readNeeds({ gpus: value })]
   const kind = FIELDS[name]?.kind
   return [
     ...(kind === undefined ? [] : [() => kind.read && readAs(kind, name, value as never)]),
-    ...CONFIG_KEYS.filter((key) => key === name).map((key) => () => parseSetting(key, value, name))
+    ...CONFIG_KEYS.filter((key) => key === name).map((key) => () => parseSetting(key, value, name)),
+    ...CONFIG_KEYS.filter((key) => flagOf(key) === flag).map((key) => () => parseWithUnit(key, value, flag))
   ]
 }
 

@@ -297,6 +297,9 @@ test('provider set changes who is allowed, for the running node and for later st
 })
 
 const WRONG: Array<[string[], RegExp, number]> = [
+  [['stop', 'train'], /takes no job[^]*swarm cancel train/, 2],
+  [['status', 'train'], /takes no job[^]*swarm job show train/, 2],
+  [['config', 'set', 'max-term', '24'], /max-term: '24' has no unit/, 2],
   [['frobnicate'], /unknown command 'frobnicate'/, 2],
   [['job', 'shw', JOB], /unknown command 'shw'.*show/, 2],
   [['job', 'show'], /missing required argument 'job'/, 2],

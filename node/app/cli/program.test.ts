@@ -1,6 +1,7 @@
 import test from 'ava'
 import type { Command } from 'commander'
-import { givenFlags } from '../../core/config/index.ts'
+import { givenFlags, loadConfig } from '../../core/config/index.ts'
+import { SYNONYMS, withoutSynonym } from '../command/guesses.ts'
 import { createProgram } from './program.ts'
 
 test('all of several --notify of swarm start count, as those of swarm run do', async (t) => {
@@ -24,7 +25,9 @@ async function commandAt(path: string): Promise<Command> {
 }
 
 async function helpOf(path: string): Promise<string> {
-  return (await commandAt(path)).configureOutput({ getOutHelpWidth: () => 80 }).helpInformation()
+  const command = await commandAt(path)
+  command.args = ['--all']
+  return command.configureOutput({ getOutHelpWidth: () => 80 }).helpInformation()
 }
 
 /** The commands and long flags under each heading of a help text. */
@@ -38,7 +41,48 @@ function sections(help: string): Map<string, string[]> {
   )
 }
 
-test('swarm --help says what Swarm is, and lists every command under a task, jobs first', async (t) => {
+/** What the program prints for arguments that ask for help. */
+async function printedFor(typed: string): Promise<string> {
+  let text = ''
+  const program = (await createProgram([])).configureOutput({ writeOut: (part) => (text += part) })
+  await program.parseAsync(withoutSynonym(typed.split(' ')), { from: 'user' }).catch(() => {})
+  return text
+}
+
+test('swarm --help fits 40 lines of 80 columns, names real commands, and points to the others', async (t) => {
+  const help = await printedFor('--help')
+  t.regex(help, /^(.{0,80}\n){20,40}$/)
+  t.regex(help, /swarm help --all/)
+  for (const [, path = ''] of help.matchAll(/^ {2}swarm((?: [a-z]+(?= ))+)/gm)) await t.notThrowsAsync(commandAt(path))
+  for (const typed of ['-h', 'help']) t.is(await printedFor(typed), help)
+  const all = await printedFor('help --all')
+  for (const command of (await createProgram([])).commands) t.regex(all, new RegExp(`^ {2}${command.name()} `, 'm'))
+})
+
+test('a synonym runs a command that exists, and hides none', async (t) => {
+  for (const [command, synonyms] of Object.entries(SYNONYMS)) {
+    await t.notThrowsAsync(commandAt(command))
+    for (const synonym of synonyms) await t.throwsAsync(commandAt(synonym), { message: /no command/ })
+  }
+})
+
+for (const path of ['start', 'service install']) {
+  test(`swarm ${path} takes times and sizes with units, and their earlier flags without showing them`, async (t) => {
+    const given = async (typed: string): Promise<unknown> => {
+      const command = await commandAt(path)
+      command.parseOptions(typed.split(' '))
+      return loadConfig({ ...givenFlags(command), dataDir: '/nonexistent' }, {}).config
+    }
+    const expected = { maxTermMs: 86_400_000, memoryMib: 512, savedMib: 2048 }
+    t.like(await given('--max-term 24h --memory 512MiB --max-saved 2GiB'), expected)
+    t.like(await given('--max-term-ms 86400000 --memory-mib 512 --saved-mib 2048'), expected)
+    await t.throwsAsync(given('--memory 512'), { message: /^--memory: '512' has no unit/ })
+    await t.throwsAsync(given('--memory 1GB --memory-mib 512'), { message: /--memory-mib is the same setting/ })
+    t.notRegex(await helpOf(path), /-(ms|mib|gib|days)\b/)
+  })
+}
+
+test('swarm help --all says what Swarm is, and lists every command under a task, jobs first', async (t) => {
   const help = await helpOf('')
   t.regex(help, /peer-to-peer/)
   const groups = sections(help)

@@ -19,6 +19,7 @@ import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFileFlags, addRunFlags, onceWithCommas, several } from '../submit/job/flags.ts'
 import { SHORT_RUN_HELP } from './run/short-help.ts'
+import { withShortHelp } from './short-help.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
@@ -28,16 +29,9 @@ import { addGrantCommands } from './grant/commands.ts'
 
 const DEADLINE = ['--deadline <TIME>', 'stop jobs that are still running after this time, like 10m'] as const
 
-const FIRST_STEPS = `
-First steps:
-  swarm start                              start a node and offer this machine
-  swarm run --nodes 2 -- python train.py   run a program on two providers
-  swarm providers --gpus A100:40GB         list providers with this GPU
-  swarm doctor                             check this machine for problems`
-
 /** @param argv the arguments that will be parsed: `start` has a flag for each setting, whose table other commands do not load */
 export async function createProgram(argv: readonly string[]): Promise<Command> {
-  const program = swarm(argv).addHelpText('after', FIRST_STEPS)
+  const program = withShortHelp(swarm(argv))
   addJobGroup(program.commandsGroup('Run jobs:'))
   addWorkloadGroup(program.commandsGroup('Serve models and run workloads:'))
   await addNodeGroup(program.commandsGroup('Run a node and lend GPUs:'), argv)
@@ -171,7 +165,7 @@ function addSetupGroup(program: Command): void {
   add('update', 'update Swarm and show what changed')
     .runs(() => import('./update/update.ts'), 'update')
     .argument('[file]', 'new package file, if Swarm was installed from one')
-    .option('-y, --yes', "restart the running node immediately, which stops other people's jobs on it")
+    .option('-y, --yes', "do not ask, and restart the running node immediately, which stops other people's jobs on it")
     .option('--drain', "restart the running node once other people's jobs on it have finished")
     .addOption(new Option(DEADLINE[0], `with --drain: ${DEADLINE[1]}`).implies({ drain: true }))
   const key = add('key', "show or replace this node's identity key").runs(() => import('./own-node/key.ts'), 'showKey')
@@ -271,7 +265,7 @@ function addProviderCommands(program: Command): void {
     .option('--power-limit <WATTS>', 'GPU power limit during jobs, like 250W; `none` leaves it unchanged')
     .option('--images <WHICH>', 'allowed container images: on, off, or registries like docker.io,ghcr.io')
     .option('--data-hosts <WHICH>', 'hosts that this node contacts for jobs: friends, on, off, or a list')
-    .option('--max-archive <MIB>', 'maximum size of a packed working directory, in MiB')
+    .option('--max-archive <SIZE>', 'maximum size of a packed working directory, like 2GB')
   add('pause', "stop accepting other people's jobs; the pause persists across restarts")
     .runs(pause, 'pauseProvider')
     .option('--for <TIME>', 'duration, like 2h (default: until `swarm provider resume`)')

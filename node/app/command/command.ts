@@ -3,6 +3,7 @@ import { Command, CommanderError, type HelpContext, Option, type ParseOptionsRes
 import { takeDotEnv } from '../../core/config/dot-env.ts'
 import { printFailure, UsageError } from './errors.ts'
 import { ExitCode } from './exit-codes.ts'
+import { wrongCommandError } from './guesses.ts'
 import { GLOBAL_GROUP, HELP_LAYOUT } from './help.ts'
 import { cleanArguments, cleanFlags } from './pasted-arguments.ts'
 import { type Output, processOutput } from '../terminal/output.ts'
@@ -150,8 +151,12 @@ function toUsageError(error: unknown, command: Command, argv: string[]): unknown
       cause: error
     })
   }
+  const wrong =
+    error.code === 'commander.excessArguments' ? wrongCommandError(pathOf(command), command.args) : undefined
+  if (wrong !== undefined) return wrong
   const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
-  return new UsageError(text, `see \`${pathOf(command)} --help\``, { cause: error })
+  const help = command.parent === null ? 'swarm help --all' : `${pathOf(command)} --help`
+  return new UsageError(text, `see \`${help}\``, { cause: error })
 }
 
 /** The first number that is followed by a currency, such as `5 usd`. */

@@ -1,0 +1,52 @@
+/** `swarm --help`: the everyday commands. It has to fit 80 columns and 40 lines. */
+import { type Command, Help } from 'commander'
+
+const SHORT_HELP = `Usage: swarm COMMAND [flags]
+
+Swarm is a peer-to-peer GPU network: use other people's GPUs, or lend your own.
+
+Run jobs:
+  swarm run --gpus 1 -- python train.py
+                               run a program, and download the files it writes
+  swarm ps                     list your jobs
+  swarm logs JOB               print a job's output; -f follows it
+  swarm cancel JOB             stop a job
+  swarm job show JOB           show its state, its cost, or why it waits
+  swarm job result JOB -o DIR  copy its result files into a directory
+
+Serve and train models:
+  swarm serve hf:OWNER/MODEL   serve a model with an OpenAI-compatible API
+  swarm serve stop NAME        stop it; \`swarm serve list\` has the names
+  swarm finetune MODEL FILE    fine-tune a model on your examples
+
+Machines and friends:
+  swarm machines               list your own and your friends' machines
+  swarm providers              list the GPUs on offer, with their prices
+  swarm start -d               start this machine's node in the background
+  swarm status                 show the node; \`swarm stop\` stops it
+  swarm invite NAME            lend this machine to a friend
+  swarm join INVITATION        accept a friend's invitation
+  swarm provider set           change who may use it, its hours or its price
+
+Money:
+  swarm limit 50USD            set a monthly spending limit for your jobs
+  swarm limit                  show the limit, and what you spent this month
+  swarm earnings               show what you earned, spent and owe, by month
+
+Set up and troubleshoot:
+  swarm dashboard              open the web dashboard
+  swarm doctor                 check this machine, and suggest fixes
+  swarm update                 update Swarm
+
+Flags of a command: swarm COMMAND --help
+All commands (shells, notebooks, maps, datasets, settings, …): swarm help --all
+`
+
+/** Makes the program list all commands only if `--all` is given. */
+export function withShortHelp(program: Command): Command {
+  return program.configureHelp({
+    ...program.configureHelp(),
+    formatHelp: (command, helper) =>
+      command.args.includes('--all') ? Help.prototype.formatHelp.call(helper, command, helper) : SHORT_HELP
+  })
+}
