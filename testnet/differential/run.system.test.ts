@@ -83,7 +83,8 @@ it(`${NEEDS} the upload and the result of a job make the folder that a local run
     const actual = merged(treeOf(dir), returned, deleted)
     const differs = (path: string): boolean => isCompared(path) && !isDeepStrictEqual(actual[path], expected[path])
     t.deepEqual(only(actual, differs), only(expected, differs))
-    t.is(/not downloaded: /.test(stderr), notes.length + deleted.length > 0, stderr)
+    t.is(/not downloaded: /.test(stderr), notes.length > 0, stderr)
+    t.is(/deleted in the job/.test(stderr), deleted.length > 0, stderr)
   }
 })
 

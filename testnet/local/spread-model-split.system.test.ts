@@ -91,6 +91,6 @@ test(`${NEEDS} a split model gives the unsplit text, also after a loss or a hang
     until('the end of the hung replica', findReason, 300_000),
     stage.complete(service, PROMPT, TOKENS, ['--retry', '100', '--retry-delay', '2'])
   ])
-  t.is(reason, `on ${survivor!.name}: runtime-failed, its process hung for 20 s`)
+  t.is(reason, `on ${survivor!.name}: runtime failed, its process hung for 20 s`)
   t.is(text, expected)
 })

@@ -173,7 +173,7 @@ test('run starts a node in the background if none runs, and explains why no prov
   t.regex(stderr, /0 seen → 0 match/)
   t.regex(stderr, /`swarm peers`/)
   const listed = await run('job', 'list')
-  t.regex(listed.stdout, /train +no-provider/)
+  t.regex(listed.stdout, /train +no provider/)
   t.is((await run('job', 'wait', 'train')).code, 121)
   const shown = JSON.parse((await run('job', 'show', 'train', '--json')).stdout) as {
     view: { outcome: { cause: string } }

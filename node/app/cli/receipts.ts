@@ -2,6 +2,7 @@
 import { csvLine } from '../../core/text/csv.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
+import { causeName } from '../../core/text/end-cause.ts'
 import { answer, type ApiClient, apiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import { isAlive } from '../http/socket.ts'
@@ -71,7 +72,7 @@ export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promi
     hasMoney
       ? { head: 'AMOUNT', right: true, cell: amountText }
       : { head: 'CREDITS', right: true, cell: ({ amountMicro }) => credits(amountMicro) },
-    { head: 'END', leaveOut: 1, cell: ({ cause }) => cause },
+    { head: 'END', leaveOut: 1, cell: ({ cause }) => causeName(cause) },
     { head: 'SIGNED', leaveOut: 6, cell: signedBy }
   ])
   const inCredits = sorted.filter(({ payment }) => payment === undefined)

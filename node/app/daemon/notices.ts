@@ -1,4 +1,5 @@
 /** Selects the events to log for a provider's owner: leases starting and ending, and refused requesters. */
+import { causeName } from '../../core/text/end-cause.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { CONFIRM } from '../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -64,7 +65,7 @@ export function notice(
     case 'program:started':
       return isFirst(reported, event) ? info(`running  the program of ${job}`) : undefined
     case 'lease:ended':
-      return info(`ended    ${job}: ${text(event['cause'])}${detail(event['detail'])}`)
+      return info(`ended    ${job}: ${causeName(text(event['cause']))}${detail(event['detail'])}`)
     case 'receipt:countersigned':
       return info(`receipt  for ${job} is signed by both sides`)
     case 'receipt:disputed':

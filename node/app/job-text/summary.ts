@@ -22,6 +22,7 @@ import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLi
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
+import { splitLeftBehind } from '../../core/text/left-behind.ts'
 import { formatTotal } from '../../core/text/money.ts'
 import { costText } from '../format/cost.ts'
 
@@ -59,10 +60,12 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
   for (const dropped of droppedLines(result)) line(`${colors.yellow('lost provider:')} ${dropped}`)
   for (const key of result?.upload?.skipped ?? [])
     line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
-  const rows = result?.providers.filter(({ leftBehind }) => leftBehind !== undefined) ?? []
-  for (const { name, leftBehind = '' } of rows)
-    line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(leftBehind)}`)
-  if (rows.length > 0)
+  const rows = (result?.providers ?? []).map(({ name, leftBehind = '' }) => ({ name, ...splitLeftBehind(leftBehind) }))
+  for (const { name, missing, deleted } of rows) {
+    if (deleted !== '') line(`${colors.yellow('deleted in the job, but not here:')} ${plain(name)}: ${plain(deleted)}`)
+    if (missing !== '') line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(missing)}`)
+  }
+  if (rows.some(({ missing }) => missing !== ''))
     line(
       `${colors.dim('→')} while a job runs, \`swarm job copy JOB:/work/DIR .\` downloads any file; files in $SWARM_OUTPUT have priority`
     )

@@ -1,4 +1,5 @@
 /** Fragments of the progress messages of `swarm run`. */
+import { causeName } from '../../core/text/end-cause.ts'
 import type { PlanRow } from '../../../protocol/requester/job.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import type { JobMember, JobView } from '../../jobs/job.ts'
@@ -67,7 +68,7 @@ export function roles({ members }: JobView): string {
 
 export function reason(event: LogEvent): string {
   const { cause, detail, failedName } = event as { cause?: string; detail?: string; failedName?: string }
-  const why = plain(detail || cause || 'no reason given')
+  const why = plain(detail || causeName(cause ?? '') || 'no reason given')
   // If two providers could not connect, the reason already names them.
   if (!failedName) return why
   if (why.startsWith('udp between ')) return placed(why, plain(failedName))

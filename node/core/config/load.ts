@@ -7,7 +7,7 @@ import { membershipFile, readMembership, TOKEN_FILE_VARIABLE, TOKEN_VARIABLE } f
 import { configFileOf } from './paths.ts'
 import { entrancesOf, readProjectKey } from './project-key.ts'
 import { defaultOf, parseSetting } from './setting.ts'
-import { CONFIG_KEYS, type Config, type ConfigKey, keyFlagOf, variableOf } from './table.ts'
+import { CONFIG_KEYS, type Config, type ConfigKey, keyFlagOf, nameOf, variableOf } from './table.ts'
 import { damageOf } from '../disk/last-good.ts'
 import { stricterOf } from '../text/only.ts'
 import { refusePlanted } from '../disk/planted.ts'
@@ -138,7 +138,7 @@ function keepConfined(
   for (const key of CONFIG_KEYS.filter((each) => isRootSetting(each) && each !== 'dataDir')) {
     if (isDeepStrictEqual(written[key], roots[key]) || (key === 'confine' && !(key in written))) continue
     warnings.push(
-      `${file}: ignoring the change to '${key}', because the confined node can write this file; use \`swarm config set ${key} VALUE\` or \`swarm config unset ${key}\``
+      `${file}: ignoring the change to '${key}', because the confined node can write this file; use \`swarm config set ${nameOf(key)} VALUE\` or \`swarm config unset ${nameOf(key)}\``
     )
   }
 }

@@ -4,6 +4,7 @@ import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { EventLog, LogEvent } from '../events/events.ts'
 import type { Notification } from './send.ts'
 import { parseTarget, targetName } from './target.ts'
+import { causeName } from '../text/end-cause.ts'
 import { within } from '../waiting.ts'
 import { refuseHiddenTargets } from './confined.ts'
 
@@ -127,5 +128,5 @@ function endOf(cause: string, exitCode: unknown, signal: unknown, detail: unknow
   // The detail of a program that failed by itself says the same once more.
   const isNew = typeof detail === 'string' && !['', how, `ended by ${how}`].includes(detail)
   const why = isNew ? `: ${detail}` : ''
-  return cause === 'failed' ? `failed with ${how}${why}` : `did not succeed: ${cause}${why}`
+  return cause === 'failed' ? `failed with ${how}${why}` : `did not succeed: ${causeName(cause)}${why}`
 }

@@ -1,6 +1,7 @@
 import test from 'ava'
+import { EndCause } from '../../../protocol/messages/messages.ts'
 import { OBSTACLES, obstacleAt } from '../../../protocol/requester/payment/obstacles.ts'
-import { causeText } from './end-cause.ts'
+import { causeName, causeText } from './end-cause.ts'
 
 test('a job that this node stopped names its limit, and only one that a provider ended is unpaid', (t) => {
   const textOf = (detail: string, peer = ''): string => causeText({ cause: 'unpaid', detail, peer })
@@ -8,4 +9,9 @@ test('a job that this node stopped names its limit, and only one that a provider
   t.is(textOf(OBSTACLES.limit), 'stopped at the monthly limit')
   t.is(textOf(obstacleAt('trust', 'anna')), "stopped at the provider's allowance")
   t.is(textOf(OBSTACLES.limit, 'anna'), 'unpaid')
+})
+
+test('causes are shown in words, also those of newer versions', (t) => {
+  for (const cause of Object.values(EndCause)) t.notRegex(causeText({ cause, detail: '', peer: '' }), /-|driver|term /)
+  t.is(causeName('disk-full'), 'disk full')
 })

@@ -1,5 +1,6 @@
 /** Why a job ended, for people. A job that this node stops at a limit has the cause `unpaid`, although it is billed. */
 import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
+import { ownValue } from '../../../protocol/own-value.ts'
 import { OBSTACLES } from '../../../protocol/requester/payment/obstacles.ts'
 
 type End = Pick<Outcome, 'cause' | 'detail' | 'peer'>
@@ -17,8 +18,34 @@ export function reachedLimit({ cause, detail, peer }: End): string | undefined {
   return LIMITS.find(([text]) => detail.startsWith(text.replace(/;.*/, '')))?.[1]
 }
 
+const CAUSE_NAMES: Readonly<Record<EndCause, string>> = {
+  [EndCause.succeeded]: 'succeeded',
+  [EndCause.failed]: 'failed',
+  [EndCause.stopped]: 'stopped',
+  [EndCause.outOfMemory]: 'out of memory',
+  [EndCause.providerLost]: 'provider lost',
+  [EndCause.driverLost]: 'main provider lost',
+  [EndCause.runtimeFailed]: 'runtime failed',
+  [EndCause.withdrawn]: 'provider withdrew',
+  [EndCause.termOver]: 'time limit reached',
+  [EndCause.lapsed]: 'lease expired',
+  [EndCause.unpaid]: 'unpaid',
+  [EndCause.restarted]: 'provider restarted',
+  [EndCause.released]: 'lease released',
+  [EndCause.notStarted]: 'not started',
+  [EndCause.noProvider]: 'no provider',
+  [EndCause.preparing]: 'setup failed',
+  [EndCause.environmentFailed]: 'environment failed',
+  [EndCause.dataFailed]: 'dataset transfer failed'
+}
+
+/** A cause in words. It may come from an event, or from a newer version. */
+export function causeName(cause: string): string {
+  return ownValue(CAUSE_NAMES, cause) ?? cause.replaceAll('-', ' ')
+}
+
 /** `failed`, or `stopped at --max-cost` */
 export function causeText(end: End): string {
   const limit = reachedLimit(end)
-  return limit === undefined ? end.cause : `stopped at ${limit}`
+  return limit === undefined ? causeName(end.cause) : `stopped at ${limit}`
 }

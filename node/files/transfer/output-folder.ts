@@ -2,6 +2,7 @@
 import { constants, cp, lstat, open, rm } from 'node:fs/promises'
 import { join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
+import { joinLeftBehind } from '../../core/text/left-behind.ts'
 import { Turns } from '../../core/turns.ts'
 import { LOG_NAME } from './job-files.ts'
 import { copyLogFile } from './log-marks.ts'
@@ -46,7 +47,7 @@ async function missingFrom(folder: string, leftOut: readonly string[]): Promise<
 async function leftBehindIn(folder: string): Promise<string> {
   const lineOf = async (note: string): Promise<string> => inOneLine((await readNote(folder, note)).split('\n'), note)
   const [left, deleted] = await Promise.all([lineOf(LEFT_BEHIND_NOTE), lineOf(DELETED_NOTE)])
-  return [left, deleted && `deleted in the job, but kept in your directory: ${deleted}`].filter(Boolean).join('; ')
+  return joinLeftBehind(left, deleted)
 }
 
 function inOneLine(all: readonly string[], notes: string): string {

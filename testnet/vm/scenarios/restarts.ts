@@ -33,7 +33,7 @@ export async function leaveMarks(site: Site): Promise<() => Promise<void>> {
   await guest.asOwner(`sudo swarm provider set --price 0.125 && sudo swarm ban ${banned}`)
   return async () => {
     assert.equal((await site.status()).peer, peer)
-    assert.match((await guest.asOwner('sudo swarm config')).stdout, /priceMicroPerGpuHour +125000\b/)
+    assert.match((await guest.asOwner('sudo swarm config')).stdout, /price-micro-per-gpu-hour +125000\b/)
     assert.match((await guest.asOwner('sudo swarm friends --json')).stdout, new RegExp(banned))
   }
 }

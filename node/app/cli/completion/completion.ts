@@ -1,4 +1,5 @@
 /** `swarm completion SHELL`: prints a script with which a shell completes the commands, flags and jobs of `swarm`. */
+import { causeName } from '../../../core/text/end-cause.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
@@ -45,7 +46,7 @@ async function printJobs({ flags, env, output }: Invocation<{ state?: string }>)
     for (const { job, name, phase, outcome, dryRun } of jobs) {
       // Bash expands the words that it completes.
       if (!isJobId(job)) continue
-      const state = phase === 'ended' ? (outcome?.cause ?? phase) : phase
+      const state = phase === 'ended' ? causeName(outcome?.cause ?? phase) : phase
       output.out.line(`${job}\t${plain(`${name}, ${dryRun === true ? 'dry run' : state}`).replaceAll('\n', ' ')}`)
     }
   } catch {

@@ -226,6 +226,8 @@ async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promis
   return (await import('../../../lease/environment/project/fetch/download-size.ts')).cpuBuilds(text)
 }
 
+const NO_GUARANTEE = 'the guarantee that packages match the project'
+
 /** How a job's environment differs from its project's. `line` stands alone, and `note` follows the words "left out". */
 function projectChanges(project: FoundProject): Array<{ line: string; note: string; why: string }> {
   const { leftOut, unfetched = [], changes = [], notInstalled, unused, unmetPython } = project
@@ -237,7 +239,8 @@ function projectChanges(project: FoundProject): Array<{ line: string; note: stri
     why === undefined ? [] : [{ line: `${what} is not ${verb}: ${plain(why)}`, note: `${what}: ${plain(why)}`, why }]
   const why = 'providers cannot install them'
   return [
-    ...[...unfetched, ...changes].map(plain).map((text) => ({ line: text, note: text, why: text })),
+    ...unfetched.map(plain).map((text) => ({ line: text, note: text, why: text })),
+    ...changes.map(plain).map((text) => ({ line: text, note: `${NO_GUARANTEE}: ${text}`, why: text })),
     ...(leftOut.length === 0 ? [] : [{ line: `skipped, because ${why}: ${names}`, note: `${names}: ${why}`, why }]),
     ...localLines(project).map((each) => ({ ...each, why: each.line })),
     ...lost('the project itself', 'installed', notInstalled),

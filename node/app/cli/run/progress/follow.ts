@@ -191,7 +191,7 @@ function nodeGoneError(error: unknown, job: string): unknown {
   if (!broken && !(error instanceof NodeUnreachableError) && !(error instanceof TypeError)) return error
   return internalError(
     'ERR_NODE_GONE',
-    `the node on this machine has stopped; job ${job} keeps running on its providers unless it is paid: then it ends within a minute`,
+    `the node on this machine has stopped; job ${job} keeps running on its providers, but a paid job that needs this node ends within a minute`,
     `start the node again with \`swarm start --detach\`, then: swarm job wait ${job}`,
     { cause: error }
   )

@@ -195,5 +195,6 @@ function showReturned(
     endedAt
   )
   const signed = receipts.filter(({ signed }) => signed === 'both').length
-  steps.done('receipts', `${signed} of ${receipts.length} receipts are signed by both sides`, endedAt)
+  const text = `${signed} of ${receipts.length} receipts are signed by both sides`
+  steps.done('receipts', receipts.length === 0 ? 'no receipt has arrived' : text, endedAt)
 }
