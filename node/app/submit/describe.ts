@@ -7,6 +7,7 @@ import { scratchWarning } from './job/differences.ts'
 import { mountWarnings } from './job/outdated-mounts.ts'
 import { type ProjectFields, withProject } from './job/packages.ts'
 import { recipeOf, type RecipeOrigin } from './job/recipe.ts'
+import { jobName } from './job/source.ts'
 import { type FieldOrigin, readSubmission, type RunFlags, type Submission } from './job/submission.ts'
 
 export interface JobOptions extends FieldOrigin, RecipeOrigin {
@@ -42,7 +43,10 @@ export interface Described<Body> {
 /** Needs no node, and creates no result directory. @throws UsageError */
 export async function describeJob(request: JobRequest): Promise<Described<Submission>> {
   const { fields, command, env, imports } = request
-  const read = withOriginals(readSubmission(fields, command, env, request.confirm === true, request), request)
+  const read = withOriginals(
+    readSubmission(fields, command, env, request.confirm === true, { naming: jobName, ...request }),
+    request
+  )
   const dir = workingDirOf(read)
   const probe = imports && { command: ['python', '-c', imports.map((name) => `import ${name}`).join('\n')] }
   const { job, project, notes } = await withProject({ ...read, ...probe }, dir, request.isOpen, env)
@@ -62,7 +66,7 @@ function withOriginals(job: Submission, { convertedFrom }: JobOptions): Submissi
   }
 }
 
-/** A shell line is named after its last path, which can be the dataset `$SWARM_DATA/train` of `job:train`. */
+/** A shell line such as `python train.py --resume` can be named like the job whose result it reads. */
 function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission): string[] {
   if (fields.name !== undefined || command[1] !== '-c' || !data.some(({ path }) => path === jobAddress(name))) return []
   return [`this job is named ${name} too, so ${jobAddress(name)} will mean it from now on: choose a name with --name`]

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import { MAX_COST, plainName } from '../../jobs/fields/kinds.ts'
 import { programJob } from '../../jobs/job.ts'
+import { workloadName } from './job/source.ts'
 import { describeJob, type JobRequest } from './describe.ts'
 import { outputFolder } from './job/result-folder.ts'
 import { withBudgetUnit } from './job/needs.ts'
@@ -28,7 +29,7 @@ export async function describeMap<Plan extends MapFields>(request: JobRequest, {
     maxCost === undefined ? plan.maxCostMicro : readAs(MAX_COST, '--max-cost', maxCost)
   const unit = maxCostMicro === undefined ? undefined : writtenUnit(maxCost ?? '')
   const { label, directory = '.' } = request
-  const described = await describeJob({ ...request, fields: { ray: NO_RAY, ...fields } })
+  const described = await describeJob({ ...request, naming: workloadName, fields: { ray: NO_RAY, ...fields } })
   const { reserveOutput: _, ...job } = withBudgetUnit(described.body, unit, '--max-cost')
   const { source, env, doneBy } = job
   const name = plainName.read?.(job.name) ?? 'map'

@@ -15,7 +15,7 @@ import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
 import { funnelAdvice, funnelLine, refusalLines, searchLine } from '../../job-text/refusals.ts'
 import { otherRegions } from '../../job-text/elsewhere.ts'
 import { outputFolder } from '../../submit/job/result-folder.ts'
-import { entryPoint, jobName } from '../../submit/job/source.ts'
+import { entryPoint, jobName, workloadName } from '../../submit/job/source.ts'
 import { createSteps } from '../../format/steps.ts'
 import { failureLines, resultPlace } from '../../job-text/summary.ts'
 import * as values from '../../submit/job/values.ts'
@@ -351,6 +351,28 @@ test('a job is named after the program that it runs', (t) => {
   for (const line of ['mpiexec -n 4 prog 10', 'mpirun --bind-to none --oversubscribe -np 4 python src/prog.py'])
     t.is(jobName(line.split(' '), ''), 'prog')
   t.is(jobName(['???'], ''), 'job')
+  const commands = {
+    'sleep 600': 'sleep',
+    'ls /data/books': 'ls',
+    'python -c print(1)': 'python',
+    'torchrun --nproc-per-node 2 src/train.py --config a.py': 'train',
+    'accelerate launch train.py': 'train',
+    'git commit -m fix': 'git'
+  }
+  for (const [command, name] of Object.entries(commands)) t.is(jobName(command.split(' '), ''), name, command)
+  const lines = {
+    'cat $SWARM_DATA/train/model.pt': 'cat',
+    'source env.sh && python "train.py" > logs/out.txt': 'train',
+    'cd src; CC=gcc make -j4 | tee /tmp/log': 'make',
+    'pip install x && python -m pkg.mod': 'pkg.mod',
+    'A=1': 'bash'
+  }
+  for (const [line, name] of Object.entries(lines)) t.is(jobName(['bash', '-c', line], ''), name, line)
+})
+
+test('maps and services keep the names under which 0.5.0 stored them', (t) => {
+  t.is(workloadName(['ollama', 'serve'], ''), 'serve')
+  t.is(workloadName(['bash', '-c', 'cat {} > out/all.txt'], ''), 'all.txt')
 })
 
 test('only a terminal shows the current activity', (t) => {

@@ -18,7 +18,7 @@ import { commandInImage, imageWord, refuseBesideImage } from './image.ts'
 import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
 import { jobOutput } from './result-folder.ts'
 import { liftUvOptions } from './runner-options.ts'
-import { entryPoint, jobName, workingFolder } from './source.ts'
+import { entryPoint, workingFolder, workloadName } from './source.ts'
 import { typedCommand } from './typed-command.ts'
 import type { UnsetFlag } from './unset.ts'
 import { readAs } from './values.ts'
@@ -45,6 +45,8 @@ export interface FieldOrigin extends Pick<Submission, 'split' | 'trustsMembers'>
   secretFiles?: string[]
   /** The default working directory, which also gets `swarm-results`. Default: the current directory */
   directory?: string
+  /** Names what has no `--name`. Default: `workloadName` */
+  naming?: typeof workloadName
 }
 
 /**
@@ -57,7 +59,15 @@ export function readSubmission(
   words: string[],
   env: NodeJS.ProcessEnv,
   asks: boolean,
-  { label = flagLabel, variables = {}, secretFiles = [], directory, split, trustsMembers }: FieldOrigin = {}
+  {
+    label = flagLabel,
+    variables = {},
+    secretFiles = [],
+    directory,
+    split,
+    trustsMembers,
+    naming = workloadName
+  }: FieldOrigin = {}
 ): Submission {
   const { flags, typed } = liftUvOptions(given, words)
   const { image } = flags
@@ -91,7 +101,7 @@ export function readSubmission(
   const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined)
   const name =
     flags.name === undefined
-      ? jobName(image !== undefined && command.length === 0 ? [imageWord(image)] : command, entry)
+      ? naming(image !== undefined && command.length === 0 ? [imageWord(image)] : command, entry)
       : readAs(JOB_FIELDS.name.kind, label('name'), flags.name)
   const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
   const problem =
