@@ -11,6 +11,7 @@ import type { PriceRange } from '../../protocol/payment/prices.ts'
 import type { JobTimes } from '../../protocol/job-spec.ts'
 import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
 import type { JobInputs, JobRecipe } from '../files/transfer/job-files.ts'
+import type { Parent } from './parent.ts'
 import type { PartOf } from './fields/parts.ts'
 import type { Location } from '../files/buckets/logins.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
@@ -201,6 +202,9 @@ export type ProgressView = z.infer<typeof ProgressSchema>
 /** One row of `swarm job list`. */
 export type JobView = z.infer<typeof JobSchema>
 
+/** A job in a list, with the workload that has started it. */
+export type ListedJob = JobView & { parent?: Parent | undefined }
+
 /** Selects jobs. Everything that is given has to fit. */
 export interface JobQuery {
   /** At most this many, the newest first. Default: those that `SwarmNode.listJobs` says. */
@@ -211,7 +215,11 @@ export interface JobQuery {
   states?: readonly string[] | undefined
   /** Only jobs submitted at this time or later. */
   sinceAt?: number | undefined
+  /** Only jobs submitted at this time or earlier. */
+  untilAt?: number | undefined
   name?: string | undefined
+  /** The name or the `parentKey` of their workload. */
+  parent?: string | undefined
   /** Part of the name or of the command, in upper or lower case. */
   text?: string | undefined
   /** False leaves out dry runs, and plans that were declined or never confirmed. */
@@ -222,7 +230,7 @@ export interface JobQuery {
 
 /** A page of jobs, newest first. */
 export interface JobPage {
-  jobs: JobView[]
+  jobs: ListedJob[]
   /** Set if older jobs match too. */
   next?: string | undefined
 }

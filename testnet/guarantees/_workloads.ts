@@ -80,6 +80,7 @@ export const WITHOUT_JOBS: Record<string, string> = {
   base: 'code that workloads share',
   batches: 'sends requests to a service',
   'client-files': 'stores files',
+  list: 'lists the other workloads',
   openai: 'has only routes'
 }
 

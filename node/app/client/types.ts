@@ -2,7 +2,7 @@
 
 /** A program and its requirements: the fields of a job file. */
 export interface JobFields {
-  /** job name (default: the program's name) */
+  /** job name (default: its script, or else its program) */
   name?: string | undefined
   /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
@@ -1164,6 +1164,8 @@ export interface MapState extends WorkloadState {
   maxCostMicro?: number | undefined
   /** `credits` or the currency of its own limits; it spends nothing else */
   limitUnit?: string | undefined
+  /** the command that it runs; absent up to 0.5.0 */
+  command?: Array<string> | undefined
   state: 'running' | 'completed' | 'stopped' | 'failed'
   /** why it ended; empty while it runs, or if all pieces are done */
   reason: string
@@ -1309,6 +1311,8 @@ export interface StudyState extends WorkloadState {
   maxCostMicro?: number | undefined
   /** `credits` or the currency of its own limits; it spends nothing else */
   limitUnit?: string | undefined
+  /** the command that it runs; absent up to 0.5.0 */
+  command?: Array<string> | undefined
   state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   /** why it was stopped or failed, or empty */
   reason: string
@@ -1385,6 +1389,8 @@ export interface ServiceState extends WorkloadState {
   maxCostMicro?: number | undefined
   /** `credits` or the currency of its own limits; it spends nothing else */
   limitUnit?: string | undefined
+  /** the command that it runs; absent up to 0.5.0 */
+  command?: Array<string> | undefined
   /** the prices of its fine-tuning jobs, if it can be fine-tuned */
   fineTuning?:
     | {
@@ -1416,6 +1422,8 @@ export interface ServiceState extends WorkloadState {
   /** the models that it serves through the OpenAI API */
   models: Array<string>
   wanted: number
+  /** how many more replicas its user asked for than its budget pays for */
+  overBudget?: number | undefined
   generation: number
   /** set with autoscaling */
   range?:
@@ -2583,6 +2591,8 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** `credits` or the currency of its own limits; it spends nothing else */
       limitUnit?: string | undefined
+      /** the command that it runs; absent up to 0.5.0 */
+      command?: Array<string> | undefined
       state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
       /** why it was stopped or failed, or empty */
       reason: string
@@ -2697,6 +2707,8 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** `credits` or the currency of its own limits; it spends nothing else */
       limitUnit?: string | undefined
+      /** the command that it runs; absent up to 0.5.0 */
+      command?: Array<string> | undefined
       /** the prices of its fine-tuning jobs, if it can be fine-tuned */
       fineTuning?:
         | {
@@ -2728,6 +2740,8 @@ export interface Operations {
       /** the models that it serves through the OpenAI API */
       models: Array<string>
       wanted: number
+      /** how many more replicas its user asked for than its budget pays for */
+      overBudget?: number | undefined
       generation: number
       /** set with autoscaling */
       range?:
@@ -2835,9 +2849,64 @@ export interface Operations {
       text?: string | undefined
       plans?: 'true' | 'false' | undefined
       id?: string | undefined
+      parent?: string | undefined
+      group?: 'true' | 'false' | undefined
     }
     answer: {
-      jobs: Array<JobState>
+      jobs: Array<
+        JobState & {
+          /** the workload that started it */
+          parent?:
+            | {
+                kind: 'service' | 'map' | 'study' | 'pipeline'
+                name: string
+              }
+            | undefined
+        }
+      >
+      /** with `group`: the workloads of this page, or the one that `parent` names */
+      workloads?:
+        | Array<{
+            kind: 'service' | 'map' | 'study' | 'pipeline'
+            name: string
+            /** its own state, as its own route reports it, or `removed` if only its jobs are left */
+            state: string
+            /** what it waits for or why it ended, or empty */
+            note: string
+            /** its ready replicas, or its finished pieces, trials or steps; absent once it is removed */
+            progress?:
+              | {
+                  done: number
+                  failed: number
+                  total: number
+                }
+              | undefined
+            /** empty for a pipeline and for a removed map */
+            command: Array<string>
+            /** the names of the steps of a pipeline */
+            steps?: Array<string> | undefined
+            /** names of the providers that run its jobs now */
+            providers: Array<string>
+            /** once it is removed: when its last job was submitted */
+            submittedAt: number
+            endedAt?: number | undefined
+            /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
+            cost?:
+              | Array<{
+                  /** absent for credits */
+                  currency?: string | undefined
+                  /** the cost so far, in millionths */
+                  spentMicro: number
+                  /** the hourly cost of the leases that run now */
+                  microPerHour: number
+                  /** set until every lease has its receipt */
+                  isEstimate?: true | undefined
+                  /** for a running workload: the time that the rest of the monthly limit pays for, at the rate of all jobs */
+                  limitLastsMs?: number | undefined
+                }>
+              | undefined
+          }>
+        | undefined
       /** set if older jobs match too: pass it as `before` for the next page */
       next?: string | undefined
     }

@@ -2,13 +2,14 @@
  * What each workload has cost over all its jobs. A job counts from the protocol's state until that forgets it, and from
  * then on as part of a stored sum, which outlasts the job history.
  *
- * Keys in the history's section: `cost/WORKLOAD` → its `Account`.
+ * Keys in the history's section: `cost/WORKLOAD` → its `Account`, `parent/JOB` → the workload of a job in the state.
  */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { Job } from '../../../protocol/requester/job.ts'
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 import { type Cost, jobCost, sumCosts } from './job-cost.ts'
+import { parentNoteKey, parentOfAccounts } from '../parent.ts'
 import { lastingMs } from './lasting.ts'
 import { given } from '../../core/given.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
@@ -24,7 +25,7 @@ interface Account {
 
 /** A workload is named like `map/render`, and a part of it like `steps/nightly/train`. */
 export interface WorkloadCosts {
-  /** Counts a job towards these workloads. It may be called again for the same job. */
+  /** Counts a job towards these workloads, and lists it under them. It may be called again for the same job. */
   add: (job: JobId, workloads: readonly string[]) => void
   /**
    * Starts the account of a workload that an older release ran. Does nothing if it has one.
@@ -62,6 +63,7 @@ export class CostLedger {
       add: (job, workloads) => {
         // An ended job may be in the stored sums already.
         const found = stateOf().jobs[job]
+        if (found !== undefined) this.#noteParent(job, workloads)
         if (found !== undefined && found.endedAt === undefined) this.#add(job, workloads)
       },
       seed: (workload, spent, running = []) => {
@@ -88,6 +90,16 @@ export class CostLedger {
       this.#set(workload, open.length + settled.length === 0 ? undefined : { jobs: open, settled })
     }
     await this.#save()
+    await this.#section.batch(jobs.map(({ job }) => ({ type: 'del', key: parentNoteKey(job) })))
+  }
+
+  /** Unlike the account, the note outlasts a removed workload. */
+  #noteParent(job: JobId, workloads: readonly string[]): void {
+    const parent = parentOfAccounts(workloads)
+    if (parent === undefined) return
+    const note = async (): Promise<void> =>
+      await this.#section.put(parentNoteKey(job), Buffer.from(JSON.stringify(parent)))
+    this.#saving.run(note).catch(this.#onFailure)
   }
 
   #add(job: JobId, workloads: readonly string[]): void {

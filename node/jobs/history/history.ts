@@ -9,6 +9,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { JobView } from '../job.ts'
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { type Entry, entrySlices } from '../../core/store/slices.ts'
+import { type Parent, parentNoteKey } from '../parent.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
 
 /** What is kept of a job: how people see it, and where its files are. Never its variables. */
@@ -52,6 +53,12 @@ export class History {
     const time = await this.#section.get(`id/${job}`)
     const bytes = time && (await this.#section.get(`at/${textOf(time)}/${job}`))
     return bytes && decode(bytes)
+  }
+
+  /** The workloads of jobs that are in the state, in the same order. */
+  async notedParents(jobs: readonly JobId[]): Promise<Array<Parent | undefined>> {
+    const notes = await this.#section.getMany(jobs.map(parentNoteKey))
+    return notes.map((bytes) => bytes && (JSON.parse(textOf(bytes)) as Parent))
   }
 
   async has(job: JobId): Promise<boolean> {

@@ -1,7 +1,8 @@
 /** Lists jobs of the state and of the history together, the newest first. */
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import type { JobPage, JobQuery, JobView } from '../job.ts'
-import { ENTRIES_PER_SLICE, type History, type Position } from './history.ts'
+import { type JobPage, JobPhase, type JobQuery, type JobView, type ListedJob } from '../job.ts'
+import { ENTRIES_PER_SLICE, type History, type HistoryEntry, type Position } from './history.ts'
+import { type Parent, parentOfOrigin } from '../parent.ts'
 import { matchesQuery, newestFirst } from './query.ts'
 
 /** How many jobs a list has at least, if nobody says how many. Those of the last days are always among them. */
@@ -16,16 +17,20 @@ export async function listJobs(
   query: JobQuery,
   wallMs: number
 ): Promise<JobPage> {
-  const before = query.before === undefined ? undefined : await positionOf(query.before, live, history)
+  const before = query.before === undefined ? startOf(query) : await positionOf(query.before, live, history)
   const isWanted = (count: number, { submittedAt }: JobView): boolean =>
     query.limit === undefined ? count < USUAL_LIMIT || submittedAt >= wallMs - RELEASED_MS : count < query.limit
-  const jobs: JobView[] = []
+  const jobs: ListedJob[] = []
   for await (const view of merged(live, history, query, before)) {
     const last = jobs.at(-1)
     if (last !== undefined && !isWanted(jobs.length, view)) return { jobs, next: last.job }
     jobs.push(view)
   }
   return { jobs }
+}
+
+function startOf({ untilAt }: JobQuery): Position | undefined {
+  return untilAt === undefined ? undefined : { submittedAt: untilAt + 1, job: '' }
 }
 
 async function positionOf(job: string, live: readonly JobView[], history: History): Promise<Position> {
@@ -43,21 +48,40 @@ async function* merged(
   history: History,
   query: JobQuery,
   before: Position | undefined
-): AsyncGenerator<JobView> {
+): AsyncGenerator<ListedJob> {
   const known = new Set(live.map(({ job }) => job))
-  const waiting = live
-    .filter((view) => matchesQuery(view, query) && (before === undefined || newestFirst(before, view) < 0))
+  const candidates = live.filter(
+    (view) =>
+      matchesQuery(view, { ...query, parent: undefined }) && (before === undefined || newestFirst(before, view) < 0)
+  )
+  const waiting = (await withParents(candidates, history))
+    .filter((view) => matchesQuery(view, query))
     .toSorted(newestFirst)
   for await (const view of past(history, query, before)) {
     if (known.has(view.job)) continue
-    while (waiting[0] !== undefined && newestFirst(waiting[0], view) < 0) yield waiting.shift() as JobView
+    while (waiting[0] !== undefined && newestFirst(waiting[0], view) < 0) yield waiting.shift() as ListedJob
     yield view
   }
   yield* waiting
 }
 
+async function withParents(live: readonly JobView[], history: History): Promise<ListedJob[]> {
+  const noted = await history.notedParents(live.map(({ job }) => job))
+  const stored = async ({ job, phase }: JobView): Promise<Parent | undefined> =>
+    phase === JobPhase.ended ? parentOfOrigin((await history.get(job))?.record?.origin) : undefined
+  return await Promise.all(live.map(async (view, at) => withParent(view, noted[at] ?? (await stored(view)))))
+}
+
+function withParent(view: JobView, parent: Parent | undefined): ListedJob {
+  return parent === undefined ? view : { ...view, parent }
+}
+
+function listed({ view, record }: HistoryEntry): ListedJob {
+  return withParent(view, parentOfOrigin(record?.origin))
+}
+
 /** Jobs of the history that fit, the newest first. */
-async function* past(history: History, query: JobQuery, before: Position | undefined): AsyncGenerator<JobView> {
+async function* past(history: History, query: JobQuery, before: Position | undefined): AsyncGenerator<ListedJob> {
   // The history has only ended jobs, and the dashboard asks for the active ones every few seconds.
   if (query.states?.every((state) => state === 'active') === true) return
   const { id, sinceAt = 0 } = query
@@ -65,12 +89,12 @@ async function* past(history: History, query: JobQuery, before: Position | undef
   // So many ids begin alike only if very few characters were given.
   if (id !== undefined && ids.length < ENTRIES_PER_SLICE) {
     const found = await Promise.all(ids.map(async (job) => await history.get(job)))
-    const views = found.flatMap((entry) => entry?.view ?? []).filter((view) => matchesQuery(view, query))
+    const views = found.flatMap((entry) => (entry ? listed(entry) : [])).filter((view) => matchesQuery(view, query))
     yield* views.filter((view) => before === undefined || newestFirst(before, view) < 0).toSorted(newestFirst)
     return
   }
   for await (const slice of history.newestFirst(before)) {
-    for (const { view } of slice) {
+    for (const view of slice.map(listed)) {
       if (view.submittedAt < sinceAt) return
       if (matchesQuery(view, query)) yield view
     }

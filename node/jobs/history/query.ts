@@ -1,6 +1,7 @@
 /** Selects jobs, in memory or from the history. The node and the command line both use it, so it does no IO. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
-import { JobPhase, type JobQuery, type JobView } from '../job.ts'
+import { JobPhase, type JobQuery, type JobView, type ListedJob } from '../job.ts'
+import { isCalled } from '../parent.ts'
 
 /** Words that stand for several phases or causes. `failed` is every bad end that the user did not ask for. */
 const GROUPS = ['active', 'failed'] as const
@@ -11,11 +12,14 @@ export const JOB_STATES: readonly string[] = [
 ]
 
 /** Whether a job fits everything in the query but `limit` and `before`. */
-export function matchesQuery(view: JobView, { states, sinceAt, name, text, id, plans }: JobQuery): boolean {
+export function matchesQuery(view: ListedJob, query: JobQuery): boolean {
+  const { states, sinceAt, untilAt, name, parent, text, id, plans } = query
   return (
     (states === undefined || states.some((state) => isIn(view, state))) &&
     (plans !== false || !isOnlyPlan(view)) &&
     (sinceAt === undefined || view.submittedAt >= sinceAt) &&
+    (untilAt === undefined || view.submittedAt <= untilAt) &&
+    (parent === undefined || isCalled(view.parent, parent)) &&
     (name === undefined || view.name === name) &&
     (id === undefined || view.job.startsWith(id)) &&
     (text === undefined ||

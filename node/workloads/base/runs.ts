@@ -41,9 +41,10 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   /** How one is shown that nobody looks after. */
   protected abstract viewOf(state: State): View | Promise<View>
 
-  /** All of them, the latest first. */
-  async list(): Promise<View[]> {
-    const names = await this.folders()
+  /** All of them, the latest first. @param isActiveOnly skips those that would have to be read from their folders */
+  async list({ isActiveOnly = false } = {}): Promise<View[]> {
+    await this.opened()
+    const names = (await this.folders()).filter((name) => !isActiveOnly || this.get(name) !== undefined)
     const views = await Promise.all(names.map(async (name) => await this.view(name).catch(() => undefined)))
     return views.filter((view) => view !== undefined).sort((a, b) => b.openedAt - a.openedAt)
   }

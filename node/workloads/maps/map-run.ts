@@ -152,6 +152,7 @@ export class MapRun implements Run<MapView> {
     const leftCosts = leftMs === undefined ? undefined : withUsage({}, this.#workers.billing, leftMs)
     return {
       name,
+      command: this.setup.job.command,
       state: end?.state ?? MapState.running,
       reason: end?.reason ?? '',
       note: this.#note(ready),

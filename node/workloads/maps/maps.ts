@@ -255,7 +255,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   /** A map that has ended, or could not be continued. */
   protected override viewOf({ name, output, openedAt, end, warnings = [], job, maxCostMicro }: MapSetup): MapView {
     const { state = MapState.stopped, reason = 'it could not continue', at = openedAt, ...counts } = end ?? {}
-    const shown = { note: '', workers: [], warnings, output, openedAt, endedAt: at, version: at }
+    const shown = { command: job.command, note: '', workers: [], warnings, output, openedAt, endedAt: at, version: at }
     return { name, state, reason, ...NOTHING, ...counts, ...shown, ...pricesOf(job, { maxCostMicro }) }
   }
 }

@@ -1,7 +1,7 @@
 /** API schemas of a map's state. */
 import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
-import { WorkloadSchema } from '../base/schema.ts'
+import { CommandField, WorkloadSchema } from '../base/schema.ts'
 import { MapState } from './state.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
@@ -14,6 +14,7 @@ export const WorkerSchema = z.object({
 
 export const MapSchema = WorkloadSchema.extend({
   ...PRICE_FIELDS,
+  command: CommandField,
   state: z.enum(MapState),
   reason: z.string().describe('why it ended; empty while it runs, or if all pieces are done'),
   note: z.string().describe('what it waits for, or empty'),

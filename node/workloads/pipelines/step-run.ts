@@ -260,6 +260,8 @@ export class StepRun implements Run<StepsView> {
     if (own === undefined) await this.#makeRoom(step)
     const { job: jobId, archive } =
       own === undefined ? await node.submit(submission, this.#leaving.signal) : { job: own.job, archive: undefined }
+    // At once, so that lists never show the job by itself.
+    node.costs.add(jobId, this.#workloadsOf(name))
     await this.#warn((archive?.leftOut ?? []).map((note) => `${name}: left out ${note}`))
     await this.#change(name, (current) => ({ ...current, jobId, isOnlyAtProvider: submission.result === 'provider' }))
     // It was given up in the meantime.

@@ -5,7 +5,7 @@ import { spent } from '../base/replicas/budget.ts'
 import type { ReplicaSet } from '../base/replicas/replica-set.ts'
 import type { Spare } from './gateway/spare.ts'
 import type { Scaler } from './scaling/scaler.ts'
-import { isResting, type ServiceSetup, type ServiceView } from './setup.ts'
+import { isResting, rangeOf, type ServiceSetup, type ServiceView } from './setup.ts'
 import { isTuned, modelsOf } from './setup-changes.ts'
 import { given } from '../../core/given.ts'
 import { ReplicaState } from '../base/replicas/state.ts'
@@ -37,11 +37,13 @@ export function viewOf(service: Described, origin: string): ServiceView {
   const currency = limitCurrency(setup.job.needs)
   return {
     name,
+    command: setup.job.command,
     state: stateOf(service),
     note: noteOf(service),
     url: `${origin}/${name}`,
     models: ready.length === 0 ? models : modelsOf(ready),
     wanted: scaler.wanted,
+    ...(overBudget(service) > 0 && { overBudget: overBudget(service) }),
     ...(typeof range === 'number' ? {} : { range, reason: scaler.reason }),
     ...(most === undefined
       ? {}
@@ -69,7 +71,16 @@ function stateOf({ setup, replicas, scaler }: Described): ServiceView['state'] {
 }
 
 function noteOf(service: Described): string {
-  return [progressOf(service), service.trouble].filter((part) => part !== '').join('; ')
+  return [progressOf(service), budgetNote(service), service.trouble].filter((part) => part !== '').join('; ')
+}
+
+function overBudget({ setup, scaler }: Described): number {
+  return Math.max(0, rangeOf(setup).min - scaler.wanted)
+}
+
+function budgetNote(service: Described): string {
+  const { setup, scaler } = service
+  return overBudget(service) === 0 ? '' : `--budget pays for ${scaler.wanted} of ${rangeOf(setup).min} replicas`
 }
 
 function progressOf({ setup, replicas, scaler }: Described): string {

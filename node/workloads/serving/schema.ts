@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 import { ReplicaSchema } from '../base/replicas/schema.ts'
-import { WorkloadSchema } from '../base/schema.ts'
+import { CommandField, WorkloadSchema } from '../base/schema.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
 export const BatchSchema = z.object({
@@ -25,6 +25,7 @@ export const FigureSchema = z.object({
 
 export const ServiceSchema = WorkloadSchema.extend({
   ...PRICE_FIELDS,
+  command: CommandField,
   fineTuning: z.object(PRICE_FIELDS).optional().describe('the prices of its fine-tuning jobs, if it can be fine-tuned'),
   state: z
     .enum(['starting', 'ready', 'idle', 'resting', 'failed'])
@@ -33,6 +34,7 @@ export const ServiceSchema = WorkloadSchema.extend({
   url: z.string().describe('base URL for all paths of the program'),
   models: z.array(z.string()).describe('the models that it serves through the OpenAI API'),
   wanted: Count,
+  overBudget: Count.optional().describe('how many more replicas its user asked for than its budget pays for'),
   generation: Count,
   range: z.object({ min: Count, max: Count }).optional().describe('set with autoscaling'),
   reason: z.string().optional().describe('with autoscaling: why this many replicas are wanted'),

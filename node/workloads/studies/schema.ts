@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { TrialPhase } from '../../../protocol/tune/trial-phases.ts'
 import { all, Count } from '../../core/schema.ts'
-import { WorkloadSchema } from '../base/schema.ts'
+import { CommandField, WorkloadSchema } from '../base/schema.ts'
 import { StudyState } from './state.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
@@ -29,6 +29,7 @@ export const TrialSchema = z.object({
 
 export const StudySchema = WorkloadSchema.extend({
   ...PRICE_FIELDS,
+  command: CommandField,
   state: z.enum(StudyState),
   reason: z.string().describe('why it was stopped or failed, or empty'),
   note: z.string().describe('what it waits for, or else since which trial its program has changed, or empty'),

@@ -46,6 +46,7 @@ export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slo
     ...{ wanted: trialsInAll(study, plan), slots, output, openedAt, trials },
     ...given({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),
     ...pricesOf(setup.job),
+    command: setup.job.command,
     steps: trials.reduce((sum, { step, redone }) => sum + step + redone, 0),
     version
   }

@@ -1,6 +1,6 @@
-/** The user's own jobs that are running or queued. */
+/** The user's own jobs and workloads that are running or queued. */
 import type { JSX } from 'preact'
-import type { JobPage } from '../../../jobs/job.ts'
+import { type GroupedPage, rowsOf } from '../../../workloads/list/page.ts'
 import { useLive } from '../api.tsx'
 import { JobTable } from '../jobs/job-table.tsx'
 import { Card } from '../parts/layout.tsx'
@@ -9,15 +9,16 @@ const EVERY_MS = 3000
 const SHOWN = 5
 
 export function OwnJobs(): JSX.Element | null {
-  const { data } = useLive<JobPage>(`jobs?state=active&plans=false&limit=${SHOWN}`, EVERY_MS)
-  if (data === undefined || data.jobs.length === 0) return null
+  const { data } = useLive<GroupedPage>(`jobs?group=true&state=active&plans=false&limit=${SHOWN}`, EVERY_MS)
+  const rows = rowsOf(data === undefined ? [] : [data])
+  if (data === undefined || rows.length === 0) return null
   return (
     <Card
       title="Your active jobs"
       about={data.next === undefined ? undefined : `The newest ${SHOWN}`}
       action={<a href="#/jobs">View all</a>}
     >
-      <JobTable label="Your active jobs" jobs={data.jobs} />
+      <JobTable label="Your active jobs" jobs={rows} />
     </Card>
   )
 }

@@ -1,43 +1,62 @@
-/** Jobs as rows: what runs where, how far it is, and why it failed. */
+/** Jobs and workloads as rows: what runs where, how far it is, and why it failed. */
 import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { scalarsText } from '../../format/scalars.ts'
 import { plain } from '../../format/text.ts'
-import { ago, duration, metricsText } from '../../format/units.ts'
+import { ago, metricsText } from '../../format/units.ts'
 import { outcomeText } from '../../job-text/outcome.ts'
 import { JobState } from '../parts/job-state.tsx'
-import { Table, Theirs } from '../parts/layout.tsx'
+import { State, Table, Theirs } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
 import { rateText, spentText } from '../../format/cost.ts'
+import { isWorkload, positionOf, type Row } from '../../../workloads/list/page.ts'
+import { hasFailed, type WorkloadRow } from '../../../workloads/list/rows.ts'
+import { commandOf, commandStandIn, progressText, providersOf, ranText } from '../../format/job-rows.ts'
 
 const SHOWN_PROVIDERS = 2
 const SHOWN_SCALARS = 3
 
-export function JobTable({ label, jobs }: { label: string; jobs: readonly JobView[] }): JSX.Element {
+export function JobTable({ label, jobs }: { label: string; jobs: readonly Row[] }): JSX.Element {
   const hasCost = jobs.some(({ cost }) => cost !== undefined)
   return (
     <Table
       label={label}
       heads={['Job', 'State', 'Providers', 'Duration', ...(hasCost ? ['Cost'] : []), 'Submitted']}
-      rows={jobs.map((job) => [
+      rows={jobs.map((row) => [
         <>
-          <a href={`#/jobs/${job.job}`}>
-            <Theirs>{job.name}</Theirs>
+          <a href={`#/jobs/${positionOf(row).job}`}>
+            <Theirs>{row.name}</Theirs>
           </a>
-          <Excerpt text={commandText(job.typedCommand ?? job.command)} isCode />
+          {isWorkload(row) && <span class="muted"> {row.kind}</span>}
+          <Excerpt text={commandStandIn(row) ?? commandText(commandOf(row))} isCode />
         </>,
-        <>
-          <JobState job={job} />
-          <Excerpt text={stateText(job)} />
-          <Excerpt text={errorLine(job)} isCode />
-        </>,
-        <Providers job={job} />,
-        <span class="unbroken">{tookText(job)}</span>,
-        ...(hasCost ? [<Cost job={job} />] : []),
-        <span class="unbroken">{ago(job.submittedAt, Date.now())}</span>
+        isWorkload(row) ? (
+          <>
+            <WorkloadState of={row} />
+            <Excerpt text={row.note} />
+          </>
+        ) : (
+          <>
+            <JobState job={row} />
+            <Excerpt text={stateText(row)} />
+            <Excerpt text={errorLine(row)} isCode />
+          </>
+        ),
+        <Providers names={providersOf(row)} />,
+        <span class="unbroken">{ranText(row) || '–'}</span>,
+        ...(hasCost ? [<Cost of={row} />] : []),
+        <span class="unbroken">{ago(row.submittedAt, Date.now())}</span>
       ])}
     />
+  )
+}
+
+export function WorkloadState({ of }: { of: WorkloadRow }): JSX.Element {
+  return (
+    <>
+      {hasFailed(of) ? <span class="state bad">{of.state}</span> : <State of={of.state} />} {progressText(of)}
+    </>
   )
 }
 
@@ -51,25 +70,25 @@ function Excerpt({ text, isCode = false }: { text: string; isCode?: boolean }): 
   )
 }
 
-function Providers({ job: { members } }: { job: JobView }): JSX.Element {
+function Providers({ names }: { names: readonly string[] }): JSX.Element {
   return (
     <div class="providers">
-      {members.length === 0 && '–'}
-      {members.slice(0, SHOWN_PROVIDERS).map(({ name }) => (
+      {names.length === 0 && '–'}
+      {names.slice(0, SHOWN_PROVIDERS).map((name) => (
         <p>
           <Theirs>{name}</Theirs>
         </p>
       ))}
-      {members.length > SHOWN_PROVIDERS && <p class="muted">and {members.length - SHOWN_PROVIDERS} more</p>}
+      {names.length > SHOWN_PROVIDERS && <p class="muted">and {names.length - SHOWN_PROVIDERS} more</p>}
     </div>
   )
 }
 
-function Cost({ job }: { job: JobView }): JSX.Element {
+function Cost({ of }: { of: Row }): JSX.Element {
   return (
     <>
-      <span class="unbroken">{spentText(job) || '–'}</span>
-      <Excerpt text={rateText(job)} />
+      <span class="unbroken">{spentText(of) || '–'}</span>
+      <Excerpt text={rateText(of)} />
     </>
   )
 }
@@ -98,8 +117,4 @@ function errorLine(job: JobView): string {
   const lines = (failureOf(job)?.lastLines ?? []).map((line) => plain(line).trim())
   const isException = (line: string): boolean => /\w(Error|Exception): \S/.test(line)
   return lines.findLast(isException) ?? lines.findLast((line) => /\w/.test(line)) ?? ''
-}
-
-function tookText({ startedAt, endedAt }: JobView): string {
-  return startedAt === undefined ? '–' : duration(Math.max(0, (endedAt ?? Date.now()) - startedAt))
 }

@@ -1,29 +1,37 @@
-/** `swarm job list`: prints this node's jobs, the newest first. */
+/** `swarm job list`: prints this node's jobs and workloads, the newest first. */
 import { commaList } from '../../../core/text/comma-list.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { JOB_STATES, matchesQuery, isDryRun } from '../../../jobs/history/query.ts'
-import type { JobPage, JobQuery, JobView } from '../../../jobs/job.ts'
+import type { JobQuery, JobView, ListedJob } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { isJobId } from '../../connection/resolve-job.ts'
 import { UsageError } from '../../command/errors.ts'
-import { printTable } from '../../format/table.ts'
+import { type ColumnOf, printTable } from '../../format/table.ts'
 import { plain, shellWord } from '../../format/text.ts'
-import { ago, duration } from '../../format/units.ts'
+import { ago } from '../../format/units.ts'
 import { printJson, type Sink } from '../../terminal/output.ts'
 import { ifGiven, time, whole } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
-import { costColumn } from '../../format/cost.ts'
+import { costColumn, costText } from '../../format/cost.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
+import { type GroupedPage, isWorkload, type Row, rowsOf } from '../../../workloads/list/page.ts'
+import { hasFailed, isActive, type WorkloadRow } from '../../../workloads/list/rows.ts'
+import { commandOf, commandStandIn, progressText, providersOf, ranText } from '../../format/job-rows.ts'
 
-/** How many jobs are shown unless the user says otherwise. */
+/** How many rows are shown unless the user says otherwise. */
 const SHOWN = 20
 /** How many jobs are requested at once. */
 const PAGE = 500
+/** A map can have hundreds. */
+const SHOWN_PROVIDERS = 2
+
+type ListQuery = JobQuery & { isGrouped?: boolean }
 
 export interface ListFlags {
   all?: true
+  flat?: true
   limit?: string
   state?: string
   since?: string
@@ -31,57 +39,103 @@ export interface ListFlags {
   grep?: string
 }
 
-/** With `--json` and no other flag, prints what the node answers by itself, as all versions did. */
+/** With `--json`, each job is a row. Without another flag, that is what the node answers by itself, as in all versions. */
 export async function listJobs(invocation: Invocation<ListFlags>): Promise<void> {
-  const { flags, output } = invocation
+  const { flags, args, output } = invocation
+  const [parent] = args
   const query = queryOf(flags)
   const limit = limitOf(flags) ?? (output.json ? undefined : SHOWN)
   const client = await connect(invocation)
-  const page = limit === undefined ? await askOnce(client, query) : await askFor(client, query, limit)
-  if (output.json) return printJson(output, page)
+  const opened = parent === undefined ? [] : await findWorkloads(client, parent)
+  const isGrouped = !output.json && flags.flat !== true && parent === undefined
+  const asked = { ...query, parent, isGrouped }
+  const page = limit === undefined ? await askOnce(client, asked) : await askFor(client, asked, limit)
+  if (output.json) return printJson(output, { jobs: page.jobs, next: page.next })
   const { out, err } = output
-  const isFiltered = Object.values(query).some((value) => value !== undefined)
-  if (page.jobs.length === 0)
-    return err.line(
-      isFiltered
-        ? 'no jobs match; `swarm job list` shows all jobs'
-        : 'no jobs yet; run one: swarm run --nodes 2 -- python train.py'
+  for (const workload of opened) out.line(headline(out, workload))
+  const rows = rowsOf([page])
+  if (rows.length === 0) return err.line(emptyText(query, parent))
+  printTable(out, rows, columnsOf(out, rows))
+  const waits = Map.groupBy(page.jobs, ({ waiting }) => (poolWaitText(waiting) === '' ? undefined : waiting?.why))
+  for (const [why, jobs] of waits)
+    if (why !== undefined)
+      err.line(`${jobs.length === 1 ? jobs[0]?.job : `each of ${jobs.length} jobs`}: ${plain(why)}`)
+  const example = rows.find(isWorkload)
+  if (example !== undefined) err.line(err.colors.dim(`the jobs of a ${example.kind}: swarm ps ${plain(example.name)}`))
+  if (page.next !== undefined) err.line(err.colors.dim('older jobs: --limit 100, --since 7d or --all'))
+}
+
+/** @throws UsageError if there is none with this name */
+async function findWorkloads(client: ApiClient, parent: string): Promise<WorkloadRow[]> {
+  const query = { parent: parent.slice(0, 64), group: 'true', limit: '1' } as const
+  const { workloads } = (await answer(client.jobs.$get({ query }))) as GroupedPage
+  if (workloads === undefined)
+    throw new UsageError(
+      'the running node is too old to list the jobs of a workload',
+      'restart it with `swarm stop` and `swarm start`'
     )
-  printTable(out, page.jobs, [
-    { head: 'JOB', cell: ({ job }) => job },
-    { head: 'NAME', leaveOut: 4, least: 8, cell: ({ name }) => plain(name) },
-    { head: 'STATE', cell: (job) => stateOf(out, job) },
-    { head: 'NODES', right: true, leaveOut: 2, cell: ({ nodes }) => nodes },
-    {
-      head: 'PROVIDERS',
-      leaveOut: 1,
-      least: 12,
-      cell: ({ members }) => members.map(({ name }) => plain(name)).join(', ')
-    },
+  if (workloads.length > 0) return workloads
+  const word = shellWord(plain(parent))
+  throw new UsageError(
+    `this node has no service, map, study or pipeline '${plain(parent)}'`,
+    `\`swarm ps\` lists them; for a single job, use \`swarm job show ${word}\``
+  )
+}
+
+function headline(out: Sink, workload: WorkloadRow): string {
+  const { kind, name, note } = workload
+  const facts = [workloadState(out, workload), costText(workload)].filter((fact) => fact !== '')
+  return `${kind} ${out.colors.bold(plain(name))}: ${facts.join(', ')}${note === '' ? '' : ` (${oneLine(note)})`}`
+}
+
+function emptyText(query: JobQuery, parent: string | undefined): string {
+  if (Object.values(query).some((value) => value !== undefined)) return 'no jobs match; `swarm job list` shows all jobs'
+  return parent === undefined ? 'no jobs yet; run one: swarm run --nodes 2 -- python train.py' : 'it has no jobs yet'
+}
+
+function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
+  return [
+    { head: 'JOB', cell: (row) => (isWorkload(row) ? row.kind : row.job) },
+    // A workload has no ID, so its name has to stay.
+    { head: 'NAME', ...(rows.some(isWorkload) ? {} : { leaveOut: 4 }), least: 8, cell: ({ name }) => plain(name) },
+    { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : stateOf(out, row)) },
+    { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : row.nodes) },
+    { head: 'PROVIDERS', leaveOut: 1, least: 12, cell: providersCell },
     // The largest unit says enough in a list: `2 d ago`.
     {
       head: 'SUBMITTED',
       cell: ({ submittedAt }) => ago(submittedAt, Date.now()).replace(/^(\d+ \w+) \d+ \w+ ago$/, '$1 ago')
     },
-    {
-      head: 'RAN',
-      right: true,
-      leaveOut: 3,
-      cell: ({ startedAt, endedAt = Date.now() }) => (startedAt === undefined ? '' : duration(endedAt - startedAt))
-    },
-    ...costColumn(page.jobs),
-    {
-      head: 'COMMAND',
-      least: 12,
-      cell: (job) =>
-        (job.typedCommand ?? job.command).map((word) => shellWord(plain(word.replaceAll('\n', ' ')))).join(' ')
-    }
-  ])
-  const waits = Map.groupBy(page.jobs, ({ waiting }) => (poolWaitText(waiting) === '' ? undefined : waiting?.why))
-  for (const [why, jobs] of waits)
-    if (why !== undefined)
-      err.line(`${jobs.length === 1 ? jobs[0]?.job : `each of ${jobs.length} jobs`}: ${plain(why)}`)
-  if (page.next !== undefined) err.line(err.colors.dim('older jobs: --limit 100, --since 7d or --all'))
+    { head: 'RAN', right: true, leaveOut: 3, cell: ranText },
+    ...costColumn(rows),
+    { head: 'COMMAND', least: 12, cell: commandCell }
+  ]
+}
+
+function providersCell(row: Row): string {
+  const names = providersOf(row).map((name) => plain(name))
+  if (!isWorkload(row) || names.length <= SHOWN_PROVIDERS) return names.join(', ')
+  return `${names.slice(0, SHOWN_PROVIDERS).join(', ')} and ${names.length - SHOWN_PROVIDERS} more`
+}
+
+function commandCell(row: Row): string {
+  return (
+    commandStandIn(row) ??
+    commandOf(row)
+      .map((word) => shellWord(oneLine(word)))
+      .join(' ')
+  )
+}
+
+function oneLine(text: string): string {
+  return plain(text.replaceAll('\n', ' '))
+}
+
+function workloadState({ colors }: Sink, row: WorkloadRow): string {
+  const text = [row.state, progressText(row)].filter((part) => part !== '').join(', ')
+  if (hasFailed(row)) return colors.red(text)
+  if (row.state === 'completed') return colors.green(text)
+  return isActive(row) ? colors.cyan(text) : text
 }
 
 function queryOf({ state, since, name, grep }: ListFlags): JobQuery {
@@ -96,13 +150,17 @@ function limitOf({ all, limit }: ListFlags): number | undefined {
   return all === true ? Infinity : ifGiven(limit, (value) => whole('--limit', value, 1, 999_999_999))
 }
 
-async function askOnce(client: ApiClient, query: JobQuery, page: { limit?: string; before?: string } = {}) {
-  const { states, sinceAt, name, text } = query
-  const asked = { ...page, state: states?.join(','), sinceAt: sinceAt?.toString(), name, text }
-  const { jobs, next } = await answer(client.jobs.$get({ query: asked }))
+async function askOnce(
+  client: ApiClient,
+  { isGrouped, ...query }: ListQuery,
+  page: { limit?: string; before?: string } = {}
+): Promise<GroupedPage> {
+  const { states, sinceAt, name, text, parent } = query
+  const group = isGrouped === true ? ('true' as const) : undefined
+  const asked = { ...page, state: states?.join(','), sinceAt: sinceAt?.toString(), name, text, parent, group }
+  const found = (await answer(client.jobs.$get({ query: asked }))) as GroupedPage
   // Nodes of version 0.1.0 answer with all jobs, whatever is asked for.
-  const fitting = (jobs as JobView[]).filter((job) => matchesQuery(job, query))
-  return { jobs: fitting, next }
+  return { ...found, jobs: found.jobs.filter((job) => matchesQuery(job, query)) }
 }
 
 /** The jobs that have not ended, the newest first. */
@@ -111,19 +169,21 @@ export async function activeJobs(client: ApiClient): Promise<JobView[]> {
   return jobs.filter(({ job }) => isJobId(job))
 }
 
-/** Asks for pages until there are enough jobs. */
-async function askFor(client: ApiClient, query: JobQuery, limit: number): Promise<JobPage> {
-  const found: JobView[] = []
+/** Asks for pages until there are enough rows. */
+async function askFor(client: ApiClient, query: ListQuery, limit: number): Promise<GroupedPage> {
+  const found: ListedJob[] = []
+  const workloads: WorkloadRow[] = []
+  const missing = (): number => limit - found.length - workloads.length
   let next: string | undefined
   do {
-    const size = String(Math.min(PAGE, limit - found.length))
-    const page = await askOnce(client, query, { limit: size, before: next })
+    const page = await askOnce(client, query, { limit: String(Math.min(PAGE, missing())), before: next })
     found.push(...page.jobs)
+    workloads.push(...(page.workloads ?? []))
     next = page.next
-  } while (next !== undefined && found.length < limit)
+  } while (next !== undefined && missing() > 0)
   const jobs = found.slice(0, limit)
   const last = jobs.length < found.length ? jobs.at(-1)?.job : next
-  return { jobs, next: last }
+  return { jobs, workloads, next: last }
 }
 
 /** A job's phase or, after its end, the cause of the end. */

@@ -4,7 +4,7 @@ import type { HttpBindings } from '@hono/node-server'
 import { Hono } from 'hono'
 import type { TypedResponse } from 'hono/types'
 import type { LogEvent } from '../../../core/events/events.ts'
-import { type JobPage, JobPhase, type LogChunk } from '../../../jobs/job.ts'
+import { JobPhase, type LogChunk } from '../../../jobs/job.ts'
 import { withPackageChanges } from '../../../jobs/package-changes.ts'
 import { requestEnv } from '../../../core/caller-env.ts'
 import type { ApiContext } from '../context.ts'
@@ -20,7 +20,6 @@ import {
   ConfirmSchema,
   ForecastAskSchema,
   ForwardSchema,
-  JobsQuery,
   LogsQuery,
   ReplaceSchema,
   ResultAskSchema,
@@ -28,6 +27,9 @@ import {
   ValueHashesSchema,
   WaitQuery
 } from '../../schema/jobs.ts'
+import { JobListQuery } from '../../schema/job-list.ts'
+import { GroupedList } from '../../../workloads/list/grouped-list.ts'
+import type { GroupedPage } from '../../../workloads/list/page.ts'
 import { receiptJson } from '../../schema/receipts.ts'
 import { submitJob, submitDescribed } from '../left-out.ts'
 import { accept } from '../validate.ts'
@@ -41,14 +43,16 @@ export function jobRoutes(context: ApiContext) {
   const { node, dashboards, notebooks, explain } = context
   const job = accept('param', JobParam)
   const waitLimit = new WaitLimit(node)
+  const grouped = new GroupedList(context)
   return new Hono()
-    .get('/', accept('query', JobsQuery), async (c) => {
-      const { state: states, ...query } = c.req.valid('query')
-      const page = await node.listJobs({ ...query, states })
+    .get('/', accept('query', JobListQuery), async (c) => {
+      const { state: states, group, ...filters } = c.req.valid('query')
+      const query = { ...filters, states }
+      const page: GroupedPage = group === true ? await grouped.page(query) : await node.listJobs(query)
       if (page.jobs.length <= JOBS_PER_WRITE) return c.json(page)
       c.header('content-type', 'application/json')
       const response = streamed(context, c, pageText(page), new AbortController())
-      return response as Response & TypedResponse<JobPage, 200, 'json'>
+      return response as Response & TypedResponse<GroupedPage, 200, 'json'>
     })
     .post('/', accept('json', SubmitSchema), async (c) =>
       c.json(await submitJob(node, c.req.valid('json'), c.req.raw.signal), 201)
@@ -176,11 +180,12 @@ async function* bytesOf(chunks: AsyncIterator<LogChunk>, first?: IteratorResult<
 }
 
 /** The JSON of a page in pieces, between which the node does other things. */
-async function* pageText({ jobs, next }: JobPage): AsyncGenerator<string> {
+async function* pageText({ jobs, ...rest }: GroupedPage): AsyncGenerator<string> {
   for (let at = 0; at < jobs.length; at += JOBS_PER_WRITE) {
     const texts = jobs.slice(at, at + JOBS_PER_WRITE).map((job) => JSON.stringify(job))
     yield `${at === 0 ? '{"jobs":[' : ','}${texts.join()}`
     await nextTurn()
   }
-  yield `]${next === undefined ? '' : `,"next":${JSON.stringify(next)}`}}`
+  const fields = JSON.stringify(rest).slice(1, -1)
+  yield `]${fields === '' ? '' : `,${fields}`}}`
 }

@@ -12,7 +12,7 @@ Time = Union[str, timedelta]
 
 
 class Fields(TypedDict, total=False):
-    # job name (default: the program's name)
+    # job name (default: its script, or else its program)
     name: str
     # number of providers (default: 1)
     nodes: int

@@ -1,0 +1,47 @@
+/** Workloads in the dashboard's lists of jobs, in a real browser. */
+import { chromium } from 'playwright-core'
+import type { ListedJob } from '../../jobs/job.ts'
+import { createNodeDouble } from '../http/_node-double.ts'
+import { jobOf } from '../http/_samples.ts'
+import { browserTest as test, NEEDS_BROWSER } from './_browser-test.ts'
+import { LAUNCH, showPage } from './_shown-dashboard.ts'
+
+for (const width of [1300, 390])
+  test(`${NEEDS_BROWSER} at ${width} px, a workload is one row that opens into its jobs`, async (t) => {
+    const node = createNodeDouble()
+    const add = (at: number, change: Partial<ListedJob>): void => {
+      const job = `j-${String(at).padStart(16, '0')}`
+      node.state.jobs.set(job, jobOf({ job, submittedAt: Date.now() - 1000 * at, ...change }))
+    }
+    for (let at = 0; at < 60; at++) add(at, { name: 'qwen3-8b', parent: { kind: 'service', name: 'qwen3-8b' } })
+    add(60, { name: 'thumbnails', command: ['python3', '_swarm_map.py'], parent: { kind: 'map', name: 'thumbnails' } })
+    add(61, { name: 'train' })
+    const browser = await chromium.launch(LAUNCH)
+    const shown = await showPage(node)
+    t.teardown(async () => {
+      await browser.close()
+      await shown.close()
+    })
+    const page = await browser.newPage({ viewport: { width, height: 900 } })
+    page.on('pageerror', ({ message }) => t.fail(message))
+    const rowsOf = (label: string) => page.getByRole('region', { name: label, exact: true }).locator('tbody tr')
+
+    await page.goto(await shown.newUrl())
+    await rowsOf('Your active jobs').filter({ hasText: '1/2 replicas' }).waitFor()
+    t.is(await rowsOf('Your active jobs').filter({ hasText: 'qwen3-8b' }).count(), 1)
+
+    await page.getByRole('link', { name: 'Jobs', exact: true }).click()
+    await rowsOf('Jobs').filter({ hasText: '744/1200 pieces, 9 failed' }).waitFor()
+    t.deepEqual(await rowsOf('Jobs').getByRole('link').allTextContents(), ['train', 'digits', 'qwen3-8b', 'thumbnails'])
+
+    await page.getByRole('link', { name: 'qwen3-8b' }).click()
+    await page.getByRole('heading', { name: 'Service', exact: true }).waitFor()
+    await page.getByRole('button', { name: 'Older jobs' }).click()
+    await rowsOf('Jobs').nth(59).waitFor()
+    t.is(await rowsOf('Jobs').count(), 60)
+    t.true(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth))
+
+    await page.goBack()
+    await page.getByRole('link', { name: 'thumbnails' }).click()
+    await t.notThrowsAsync(rowsOf('Jobs').filter({ hasText: '(map worker)' }).waitFor())
+  })

@@ -1,0 +1,101 @@
+/** Pages, filters and totals of the grouped list. `app/cli/job/list.network.test.ts` has real workloads. */
+import test from 'ava'
+import { matchesQuery, newestFirst } from '../../jobs/history/query.ts'
+import { parentOfOrigin } from '../../jobs/parent.ts'
+import type { JobQuery, ListedJob } from '../../jobs/job.ts'
+import { GroupedList, type GroupedListParts } from './grouped-list.ts'
+import { type GroupedPage, rowsOf } from './page.ts'
+
+const CENT = [{ currency: 'USD', spentMicro: 10_000, microPerHour: 0 }]
+
+function job(submittedAt: number, name: string, cause: string, kind?: string, parent = name): ListedJob {
+  const view = { job: `j-${submittedAt}-${name}`, name, submittedAt, phase: 'ended', outcome: { cause }, cost: CENT }
+  return { ...view, command: ['run', name], parent: kind && { kind, name: parent } } as ListedJob
+}
+
+const replicas = (from: number, name: string): ListedJob[] =>
+  Array.from({ length: 500 }, (_, at) => job(from + 2 * at, name, 'failed', 'service'))
+
+const JOBS = [
+  job(1, 'oldest', 'failed'),
+  job(21, 'render', 'stopped', 'map'),
+  job(31, 'broken', 'stopped', 'map'),
+  job(41, 'train', 'out-of-memory', 'pipeline', 'night'),
+  ...replicas(1000, 'chat'),
+  ...replicas(1001, 'gone'),
+  job(1500, 'between', 'succeeded'),
+  job(1500, 'beside', 'succeeded')
+].sort(newestFirst)
+const ALL = ['gone', 'between', 'beside', 'chat', 'night', 'broken', 'render', 'oldest']
+
+function listOf(change: object = {}): GroupedList {
+  const listJobs = async (query: JobQuery): Promise<GroupedPage> => {
+    const start = JOBS.findIndex((one) => one.job === query.before) + 1
+    const found = JOBS.slice(start).filter((one) => matchesQuery(one, query))
+    const jobs = found.slice(0, query.limit)
+    return { jobs, next: jobs.length < found.length ? jobs.at(-1)?.job : undefined }
+  }
+  const chat = { name: 'chat', openedAt: 50, state: 'ready', wanted: 1, overBudget: 1 }
+  const map = { state: 'completed', pieces: 3, workers: [], command: ['blender'] }
+  const maps = [
+    { ...map, name: 'render', openedAt: 20, done: 3, failed: 0 },
+    { ...map, name: 'broken', openedAt: 30, done: 2, failed: 1 }
+  ]
+  const night = { name: 'night', openedAt: 40, state: 'failed', steps: [{ name: 'train', phase: 'failed' }] }
+  return new GroupedList({
+    node: { listJobs },
+    services: { list: async () => ({ services: [{ ...chat, replicas: [{ state: 'ready', providers: ['anna'] }] }] }) },
+    maps: { list: async () => maps },
+    studies: { list: async () => [] },
+    steps: { list: async () => [night] },
+    ...change
+  } as unknown as GroupedListParts)
+}
+
+const namesIn = (page: GroupedPage): string[] => rowsOf([page]).map(({ name }) => name)
+
+test('a limit counts rows, and pages of any size have each row once', async (t) => {
+  for (let limit = 1; limit <= ALL.length; limit++) {
+    const pages = [await listOf().page({ limit })]
+    while (pages.length <= ALL.length && pages.at(-1)?.next !== undefined)
+      pages.push(await listOf().page({ limit, before: pages.at(-1)?.next }))
+    t.deepEqual(pages.flatMap(namesIn), ALL)
+    t.is(pages.length, Math.ceil(ALL.length / limit))
+  }
+})
+
+test('filters judge a workload by itself, and find a job in it by what only the job has', async (t) => {
+  const cases: Array<[JobQuery, string[]]> = [
+    [{ states: ['active'] }, ['chat']],
+    [{ states: ['running'] }, ['chat']],
+    [{ states: ['succeeded'] }, ['between', 'beside', 'render']],
+    [{ states: ['stopped'] }, ['gone']],
+    [{ states: ['failed'] }, ['night', 'broken', 'oldest']],
+    [{ states: ['out-of-memory'] }, ['train']],
+    [{ name: 'train' }, ['train']],
+    [{ name: 'chat' }, ['chat']],
+    [{ text: 'BLEND' }, ['broken', 'render']],
+    [{ sinceAt: 1500 }, ['gone', 'between', 'beside']]
+  ]
+  for (const [query, names] of cases) t.deepEqual(namesIn(await listOf().page(query)), names, JSON.stringify(query))
+})
+
+test('a removed service has the cost of all its jobs, and one over budget the replicas that were asked for', async (t) => {
+  t.like(await listOf().page({ limit: 4 }), {
+    workloads: [
+      { name: 'gone', state: 'stopped', cost: [{ spentMicro: 5_000_000 }] },
+      { name: 'chat', progress: { done: 1, total: 2 } }
+    ]
+  })
+})
+
+test('a kind that cannot be listed shows its jobs, and does not seem removed', async (t) => {
+  const list = listOf({ steps: { list: async () => await Promise.reject(new Error('broken')) } })
+  t.deepEqual(namesIn(await list.page({})), ALL.with(4, 'train'))
+})
+
+test('a stored job has a parent only if it ran the program of a workload', (t) => {
+  t.deepEqual(parentOfOrigin({ archive: '/data/studies/rates/program.tar.zst' }), { kind: 'study', name: 'rates' })
+  t.is(parentOfOrigin({ pins: 'services/chat/hub-pins.json' }), undefined, 'a fine-tuning')
+  t.is(parentOfOrigin({ archive: '/home/ann/code/program.tar.zst' }), undefined)
+})

@@ -1,0 +1,32 @@
+/** A page of the grouped list, and the order of its rows. The command line and the browser use this too. */
+import type { Position } from '../../jobs/history/history.ts'
+import { parentKey } from '../../jobs/parent.ts'
+import { newestFirst } from '../../jobs/history/query.ts'
+import type { JobPage, ListedJob } from '../../jobs/job.ts'
+import type { WorkloadRow } from './rows.ts'
+
+export type Row = ListedJob | WorkloadRow
+
+export interface GroupedPage extends JobPage {
+  /** Absent from nodes of 0.5.0 and older, which list each job. */
+  workloads?: WorkloadRow[] | undefined
+}
+
+export function isWorkload(row: Row): row is WorkloadRow {
+  return 'kind' in row
+}
+
+export function positionOf(row: Row): Position {
+  return { submittedAt: row.submittedAt, job: isWorkload(row) ? parentKey(row) : row.job }
+}
+
+export function newestRowFirst(a: Row, b: Row): number {
+  return newestFirst(positionOf(a), positionOf(b))
+}
+
+/** The rows of consecutive pages. A row that has moved to another page in between is listed once. */
+export function rowsOf(pages: readonly GroupedPage[]): Row[] {
+  const all = pages.flatMap(({ jobs, workloads = [] }): Row[] => [...jobs, ...workloads])
+  const copies = Map.groupBy(all, (row) => positionOf(row).job)
+  return [...copies.values()].flatMap((rows) => rows.slice(0, 1)).sort(newestRowFirst)
+}
