@@ -117,7 +117,7 @@ test('swarm without a command prints its usage and the first commands to try', a
   const { run } = await setUp(t)
   const { code, stderr } = await run()
   t.is(code, 2)
-  t.regex(stderr, /^Usage: swarm .*First steps:\n {2}swarm start/s)
+  t.regex(stderr, /^Usage: swarm .*Run jobs:\n {2}swarm run/s)
 })
 
 test('--json is also accepted before the command', async (t) => {
@@ -297,8 +297,8 @@ test('provider set changes who is allowed, for the running node and for later st
 })
 
 const WRONG: Array<[string[], RegExp, number]> = [
-  [['stop', 'train'], /takes no job[^]*swarm cancel train/, 2],
-  [['status', 'train'], /takes no job[^]*swarm job show train/, 2],
+  [['stop', 'train'], /stops the node on this machine, and takes no job/, 2],
+  [['status', 'train'], /shows the node on this machine, and takes no job/, 2],
   [['config', 'set', 'max-term', '24'], /max-term: '24' has no unit/, 2],
   [['frobnicate'], /unknown command 'frobnicate'/, 2],
   [['job', 'shw', JOB], /unknown command 'shw'.*show/, 2],

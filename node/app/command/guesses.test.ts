@@ -1,5 +1,5 @@
 import test from 'ava'
-import { withoutSynonym } from './guesses.ts'
+import { withoutSynonym, wrongCommandError } from './guesses.ts'
 
 for (const [typed, meant = typed] of [
   ['kill train --no-wait', 'cancel train --no-wait'],
@@ -23,3 +23,9 @@ for (const [typed, meant = typed] of [
     t.deepEqual(withoutSynonym(typed.split(' ')), meant.split(' '))
   })
 }
+
+test('a command about the node that is given a job points to the command for jobs', (t) => {
+  t.regex(wrongCommandError('swarm stop', ['train'])?.hint ?? '', /swarm cancel train /)
+  t.regex(wrongCommandError('swarm status', ['train'])?.hint ?? '', /swarm job show train$/)
+  t.is(wrongCommandError('swarm doctor', ['train']), undefined)
+})
