@@ -3,6 +3,7 @@ import type { MismatchCount } from '../fit/advert.ts'
 import { UDP_ADVICE } from '../fit/udp.ts'
 import type { PeerId, RefusalCode } from '../messages/messages.ts'
 import type { PriceRange } from '../payment/prices.ts'
+import { refusalLabel } from './refusal-words.ts'
 
 /** The `field` in a refusal from a node that is not a provider. Such nodes are left out of the counts. */
 export const NO_PROVIDER_FIELD = 'offer'
@@ -60,10 +61,11 @@ export function describeFunnel(funnel: Funnel): string {
   const refusals = Object.entries(funnel.refused)
   const total = refusals.reduce((sum, [, count]) => sum + count, 0)
   const parts = [`${funnel.seen} seen`, `${funnel.matched} matched`, `${funnel.asked} asked`]
-  const unfit = funnel.unfit.map(({ code, count }) => `${code} ${count}`)
+  const unfit = funnel.unfit.map(({ code, count }) => `${refusalLabel(code)} ${count}`)
   if (unfit.length > 0) parts.splice(2, 0, `the others do not fit (${unfit.join(', ')})`)
   if (funnel.unreachable > 0) parts.push(`${funnel.unreachable} unreachable`)
-  if (total > 0) parts.push(`${total} refused (${refusals.map(([code, count]) => `${code} ${count}`).join(', ')})`)
+  if (total > 0)
+    parts.push(`${total} refused (${refusals.map(([code, count]) => `${refusalLabel(code)} ${count}`).join(', ')})`)
   parts.push(`${funnel.bids} ${funnel.bids === 1 ? 'bid' : 'bids'}`)
   if (funnel.excludedByVersions > 0)
     parts.push(`${funnel.excludedByVersions} excluded by Ray or Python version, or by architecture`)

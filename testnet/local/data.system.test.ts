@@ -212,7 +212,7 @@ it(`${NEEDS} a data set that is too large for every provider’s cache is refuse
   t.is(code, 121, stderr)
   t.regex(
     stderr,
-    /2 × disk: has too little free disk space for the datasets.*asked 30 MiB of data, have 24 MiB for data/
+    /2 × disk: has too little free disk space for the datasets.*needs 30 MiB of data, has 24 MiB for data/
   )
   await stage.expectNothingLeft(t)
 })

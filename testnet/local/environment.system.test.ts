@@ -234,7 +234,7 @@ it(`${NEEDS} wrong lines are refused before a job is offered, and the refusal co
   t.regex(all.stderr, /1 × environment: does not install requirements/)
   const python = await run(file('python.txt', 'tiny_dep\n'), '--python', '3.99')
   t.is(python.code, 121, python.stderr)
-  t.regex(python.stderr, /3 × versions: .*python: asked 3\.99, have 3\.\d+/)
+  t.regex(python.stderr, /3 × versions: .*needs Python 3\.99, has 3\.\d+/)
 })
 
 /** A build backend that needs no packages, and writes to the project as real ones do. */

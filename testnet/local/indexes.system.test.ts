@@ -81,7 +81,7 @@ it(`${NEEDS} a provider refuses another index before anything is leased, and nam
   t.is(code, 121, stderr)
   t.regex(
     stderr,
-    /1 × environment: .*index: asked http:\/\/127\.0\.0\.1:9\/simple, have http:\/\/127\.0\.0\.1:8099\/simple/
+    /1 × environment: .*needs index http:\/\/127\.0\.0\.1:9\/simple, has http:\/\/127\.0\.0\.1:8099\/simple/
   )
 })
 

@@ -119,7 +119,7 @@ it(`${NEEDS} without streams, a job whose providers cannot be joined names UDP`,
   const stage = await up(t, { ...BLOCKED, env: () => ({ SWARM_MESH: 'wireguard' }) })
   const { code, stderr } = await stage.swarm(stage.requester, ...stage.program('', ['--nodes', '2']))
   t.is(code, 121, stderr)
-  t.regex(stderr, /udp: cannot connect to the other providers/)
+  t.regex(stderr, /connection: cannot connect to the other providers/)
 })
 
 it(`${NEEDS} torchrun and Gloo over streams and WireGuard`, async (t) => {

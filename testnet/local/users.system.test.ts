@@ -102,7 +102,7 @@ it(`${NEEDS} if no provider fits or allows the user, the exit code is 121, with 
   t.regex(large.stderr, /3 seen → 0 match → 0 asked/)
   const closed = await run('--region', 'closed')
   t.is(closed.code, 121, closed.stderr)
-  t.regex(closed.stderr, new RegExp(`1 × not-allowed: .*swarm provider set --allow ${stage.peerOf(requester)}`))
+  t.regex(closed.stderr, new RegExp(`1 × not allowed: .*swarm provider set --allow ${stage.peerOf(requester)}`))
 })
 
 it(`${NEEDS} if all providers are busy, the exit code is 121; with --wait the provider calls once it is free`, async (t) => {

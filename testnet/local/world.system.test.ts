@@ -145,7 +145,7 @@ it(`${NEEDS} a job with egress is refused with the reason if too few providers a
   ]
   const { code, stderr } = await stage.swarm(stage.requester, ...args)
   t.is(code, 121, stderr)
-  t.regex(stderr, /egress: does not allow internet access from jobs; remove --egress/)
+  t.regex(stderr, /internet: does not allow internet access from jobs; remove --egress/)
 })
 
 function isJobs(uid: number | undefined): boolean {

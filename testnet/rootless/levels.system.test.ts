@@ -21,7 +21,7 @@ test(`a container offers only after consent, only to friends, and only what it h
 
   await laptop.start('--no-offer', '--bootstrap', `${pod.place.env['SWARM_LISTEN']}/p2p/${before.peer}`)
   t.regex((await laptop.swarm('providers')).stderr, /pod: process sandbox, without .*images, --apt, volumes/)
-  t.regex((await laptop.swarm(...RUN, '--', 'true')).stderr, /1 × not-allowed/)
+  t.regex((await laptop.swarm(...RUN, '--', 'true')).stderr, /1 × not allowed/)
 
   await pod.invite(laptop)
   const ran = await laptop.swarm(...RUN, '--egress', 'internet', '--', 'echo', 'hello')

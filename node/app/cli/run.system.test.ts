@@ -181,7 +181,7 @@ test('if no provider takes the job, the exit code is 121, and each kind of refus
   const { code, stderr } = await swarm(['run', '--', 'python', 'train.py'], { cwd: place.workDir, env: place.env })
   t.is(code, 121)
   t.regex(stderr, /9 seen → 3 match → 3 asked → 3 answered → 0 bids/)
-  t.regex(stderr, new RegExp(`2 × not-allowed: .*swarm provider set --allow ${SELF}`))
+  t.regex(stderr, new RegExp(`2 × not allowed: .*swarm provider set --allow ${SELF}`))
   t.regex(stderr, /1 × price: is too expensive; raise or remove --max-price/)
 })
 

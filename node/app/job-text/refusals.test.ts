@@ -44,3 +44,13 @@ test("a refusal goes by the unit of the job's limit", (t) => {
   t.regex(lineOf('priceMicroPerGpuHour: asked 1000000, have 36000000', 'USD'), /asks 36.00 USD .* allows 1.00 USD\)$/)
   t.regex(lineOf(NO_MONEY, 'credits'), /a plain number in --max-price.* means credits; add the currency, like 0.50EUR/)
 })
+
+test("refusals show neither the protocol's codes and fields nor the requester's peer ID", (t) => {
+  const lineOf = (code: string, example: string): string =>
+    refusalLines({ refusals: [{ code, count: 1, example }] }, 'me').join()
+  t.is(lineOf('busy', 'units: have 2 in use'), '1 × busy: is busy; queue the job with --wait 10m')
+  t.regex(lineOf('not-allowed', 'requester: asked me, have 1 allowed'), /^1 × not allowed: .* --allow me$/)
+  t.regex(lineOf('no-runtime', 'runtime: asked Ray and WireGuard, have no bwrap'), /^1 × not ready: .*\(no bwrap\)$/)
+  t.regex(lineOf('term', 'termMs: asked 7200000, have 3600000'), /^1 × time limit: .*\(needs 120 min, has 60 min\)$/)
+  t.regex(lineOf('gpu-model', 'gpus: asked a100, have rtx4090'), /^1 × GPU model: .*\(needs a100, has rtx4090\)$/)
+})

@@ -2,6 +2,7 @@
 import { OLDEST_RAY } from '../../lease/environment/versions.ts'
 import type { JobFunnel, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
+import { mismatchWords, refusalLabel } from '../../../protocol/market/refusal-words.ts'
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
@@ -105,8 +106,8 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
       const text = Object.hasOwn(EXPLANATIONS, code)
         ? EXPLANATIONS[code as RefusalCode](who, example, limitUnit)
         : 'refused'
-      const detail = code === RefusalCode.price ? priceDetail(example, limitUnit) : example
-      return `${times} × ${code}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
+      const detail = code === RefusalCode.price ? priceDetail(example, limitUnit) : mismatchWords(example)
+      return `${times} × ${plain(refusalLabel(code))}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
     })
 }
 

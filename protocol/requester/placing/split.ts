@@ -11,6 +11,7 @@ import { apartIn, hasFailed } from '../apart.ts'
 import type { Job, PlanRow } from '../job.ts'
 import { obstacleIn } from '../payment/obstacles.ts'
 import { asSplit, earlierStages, isSplit, modelOf } from '../split.ts'
+import { mismatchWords, refusalLabel } from '../../market/refusal-words.ts'
 import type { Turn } from '../turn.ts'
 
 const MIB = 1024 * 1024
@@ -93,9 +94,9 @@ function absentText(
   bids: readonly ReceivedBid[]
 ): string {
   const absent = Object.entries(refused).map(([code, count]) => {
-    const example = examples[code as RefusalCode]
-    const why = code === RefusalCode.price ? (obstacleIn(example) ?? 'too expensive') : example
-    return `${count} × ${code}${why === undefined ? '' : ` (${why})`}`
+    const example = examples[code as RefusalCode] ?? ''
+    const why = code === RefusalCode.price ? (obstacleIn(example) ?? 'too expensive') : mismatchWords(example)
+    return `${count} × ${refusalLabel(code)}${why === '' ? '' : ` (${why})`}`
   })
   if (bids.some(({ bid }) => bid.largerGpuBusy === true)) absent.push('larger GPUs that are busy')
   if (asked > answered) absent.push(`${asked - answered} offline`)
