@@ -35,6 +35,8 @@ export const MAX_BUSY_MS = 60_000
  * for its lookup.
  */
 export const WAITING_MS = MAX_BUSY_MS + 10_000
+/** The maximum length of a provider's queue, in jobs. */
+export const MAX_WAITING = 256
 /** How long units stay reserved for a queued requester after the provider has sent it Free. */
 export const RESERVATION_MS = 2_000
 /** Caps a remote requester's slots at a provider, because each job uses several streams of their connection. */

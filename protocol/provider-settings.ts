@@ -18,6 +18,10 @@ export interface ProviderSettings extends ChargeSettings {
   allow: string[]
   /** Peers whose owner is a friend. Their jobs run here too. Default: none. */
   friends?: PeerId[]
+  /** The friend who owns each machine. Default: every machine takes its own turns in the queue. */
+  friendNames?: Readonly<Record<PeerId, string>>
+  /** Whether queued requesters are told their places. Default: false, which keeps the traces of released scenarios. */
+  tellsPlaces?: boolean
   /** The owner's other machines, which never pay a price in a currency. Default: none. */
   owners?: PeerId[]
   /** Peers whose jobs never run here, whatever else allows them. Default: none. */

@@ -76,7 +76,16 @@ const WaitingSchema = z.object({
   calls: Count.describe('how many of them have queued the job'),
   why: z.string(),
   untilAt: Count.optional().describe('when the job stops waiting'),
-  pools: z.array(AwaitedPoolSchema).optional()
+  pools: z.array(AwaitedPoolSchema).optional(),
+  queue: z
+    .object({
+      peer: z.string(),
+      resource: z.enum(['gpu', 'cpu']),
+      jobs: Count.describe('how many jobs wait there for this resource, including this one'),
+      place: Count.optional().describe('1 if this job is next; absent if reputation or a lottery decides')
+    })
+    .optional()
+    .describe('the queue in which the job stands best, as its provider reports it; absent up to version 0.5.0')
 })
 
 export const JobSchema = z.object({

@@ -19,6 +19,8 @@ import { AdvertSchema, ListedPoolSchema, PoolSchema, Settings, Unit, PaymentSche
 import { ReputationSchema } from './receipts/schema.ts'
 import { OwnerSchema } from './tokens/schema.ts'
 
+const IsOwn = z.literal(true).optional().describe('the requester is this node')
+
 export const LeaseSchema = z.object({
   job: z.string(),
   requester: z.string(),
@@ -27,17 +29,39 @@ export const LeaseSchema = z.object({
   payment: PaymentSchema.optional(),
   friend: z.string().optional().describe("the requester's name, if a friend"),
   knownAs: KnownAsSchema,
+  isOwn: IsOwn,
   isOwnService: z.literal(true).optional().describe("a replica of this node's service, which a drain stops last"),
   phase: z.enum(['held', 'leased', 'started', 'ending']),
   units: z.array(Unit),
   usage: z.array(MeterSchema).optional().describe('utilization; absent until the work has started')
 })
 
+const QueuedSchema = z.object({
+  job: z.string(),
+  requester: z.string(),
+  friend: z.string().optional().describe("the requester's name, if a friend"),
+  knownAs: KnownAsSchema,
+  isOwn: IsOwn,
+  sinceAt: Count,
+  place: Count.optional().describe(
+    'among the jobs with GPUs, or those without; absent if reputation or a lottery decides'
+  ),
+  nodes: Count.describe('how many providers it needs at once'),
+  gpus: Count.describe('how many GPUs it needs here; 0 if it waits for the CPU'),
+  gpuKind: z.string().optional().describe('the models and memory that it asks for, as in `--gpus`; absent for any')
+})
+
+export type QueuedView = z.infer<typeof QueuedSchema>
+
 const Sandbox = z.enum(LEVEL_NAMES)
 
 export const ProviderSchema = z.object({
   settings: Settings,
   leases: z.array(LeaseSchema),
+  queue: z
+    .array(QueuedSchema)
+    .optional()
+    .describe('the jobs that wait for this machine, next first; absent if none does'),
   draining: z.boolean().describe('whether the node accepts no new jobs until it is resumed'),
   drainsUntilAt: Count.optional().describe('the deadline at which running jobs are stopped'),
   imageSpace: z

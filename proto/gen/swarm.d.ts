@@ -2334,6 +2334,9 @@ export namespace swarm {
         /** Refusal price. */
         price?: (swarm.Price.$Properties|null);
 
+        /** Refusal queue. */
+        queue?: (swarm.QueuePlace.$Properties|null);
+
         /**
          * Encodes the specified Refusal message. Does not implicitly {@link swarm.Refusal.verify|verify} messages.
          * @param message Refusal message or plain object to encode
@@ -2405,12 +2408,92 @@ export namespace swarm {
             /** Refusal price */
             price?: (swarm.Price.$Properties|null);
 
+            /** Refusal queue */
+            queue?: (swarm.QueuePlace.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Refusal. */
         type $Shape = swarm.Refusal.$Properties;
+    }
+
+    /**
+     * Properties of a QueuePlace.
+     * @deprecated Use swarm.QueuePlace.$Properties instead.
+     */
+    interface IQueuePlace extends swarm.QueuePlace.$Properties {
+    }
+
+    /** Represents a QueuePlace. */
+    class QueuePlace {
+
+        /**
+         * Constructs a new QueuePlace.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.QueuePlace.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** QueuePlace jobs. */
+        jobs: number;
+
+        /** QueuePlace place. */
+        place?: (number|null);
+
+        /**
+         * Encodes the specified QueuePlace message. Does not implicitly {@link swarm.QueuePlace.verify|verify} messages.
+         * @param message QueuePlace message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.QueuePlace.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a QueuePlace message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.QueuePlace & swarm.QueuePlace.$Shape} QueuePlace
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.QueuePlace & swarm.QueuePlace.$Shape;
+
+        /**
+         * Creates a plain object from a QueuePlace message. Also converts values to other types if specified.
+         * @param message QueuePlace
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.QueuePlace, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this QueuePlace to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace QueuePlace {
+
+        /** Properties of a QueuePlace. */
+        interface $Properties {
+
+            /** QueuePlace jobs */
+            jobs?: (number|null);
+
+            /** QueuePlace place */
+            place?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a QueuePlace. */
+        type $Shape = swarm.QueuePlace.$Properties;
     }
 
     /**

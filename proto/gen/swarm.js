@@ -4683,12 +4683,19 @@ Refusal.prototype.retryAfterMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Refusal.prototype.final = false;
 Refusal.prototype.line = 0;
 Refusal.prototype.price = null;
+Refusal.prototype.queue = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Refusal.prototype, "_price", {
 get: $util.oneOfGetter($oneOfFields = ["price"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Refusal.prototype, "_queue", {
+get: $util.oneOfGetter($oneOfFields = ["queue"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -4721,6 +4728,8 @@ if (message.line != null && $Object.hasOwnProperty.call(message, "line") && mess
 writer.uint32(80).uint32(message.line);
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
 $root.swarm.Price.encode(message.price, writer.uint32(1202).fork(), _depth + 1).ldelim();
+if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
+$root.swarm.QueuePlace.encode(message.queue, writer.uint32(1442).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -4851,6 +4860,13 @@ message.price = $root.swarm.Price.decode(reader, reader.size(), $undefined, _dep
 message._price = "price";
 continue;
 }
+case 180: {
+if (wireType !== 2)
+break;
+message.queue = $root.swarm.QueuePlace.decode(reader, reader.size(), $undefined, _depth + 1, message.queue);
+message._queue = "queue";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -4919,6 +4935,8 @@ if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
 object.line = message.line;
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
 object.price = $root.swarm.Price.toObject(message.price, options, _depth + 1);
+if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
+object.queue = $root.swarm.QueuePlace.toObject(message.queue, options, _depth + 1);
 return object;
 };
 
@@ -4927,6 +4945,127 @@ return Refusal.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return Refusal;
+})();
+
+swarm.QueuePlace = (function() {
+
+const QueuePlace = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+QueuePlace.prototype.jobs = 0;
+QueuePlace.prototype.place = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(QueuePlace.prototype, "_place", {
+get: $util.oneOfGetter($oneOfFields = ["place"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+QueuePlace.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.jobs != null && $Object.hasOwnProperty.call(message, "jobs") && message.jobs !== 0)
+writer.uint32(8).uint32(message.jobs);
+if (message.place != null && $Object.hasOwnProperty.call(message, "place"))
+writer.uint32(16).uint32(message.place);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+QueuePlace.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.QueuePlace();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.jobs = value;
+else
+delete message.jobs;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+message.place = reader.uint32();
+message._place = "place";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+QueuePlace.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults)
+object.jobs = 0;
+if (message.jobs != null && $Object.hasOwnProperty.call(message, "jobs"))
+object.jobs = message.jobs;
+if (message.place != null && $Object.hasOwnProperty.call(message, "place"))
+object.place = message.place;
+return object;
+};
+
+QueuePlace.prototype.toJSON = function() {
+return QueuePlace.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return QueuePlace;
 })();
 
 swarm.Price = (function() {

@@ -86,6 +86,7 @@ function full(body: Message): Message {
     case 'jobOffer':
       return { ...body, needs: fullNeeds(body.needs), asksPrice: true, isInquiry: true }
     case 'refusal':
+      return { ...body, price: { priceMicroPerGpuHour: 400_000, payment }, queue: { jobs: 5, place: 2 } }
     case 'poolStatus':
       return { ...body, price: { priceMicroPerGpuHour: 400_000, payment } }
     case 'poolDemand':

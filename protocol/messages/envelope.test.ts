@@ -68,6 +68,7 @@ const LATER_FIELDS: string[] = [
   'absence',
   'unattended',
   'asksPrice',
+  'queue',
   'isInquiry',
   'rayOnDemand',
   'price'

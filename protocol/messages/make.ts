@@ -3,7 +3,7 @@ import type { EndCause, OfAttempt, Outcome, PeerId, Refusal } from './messages.t
 
 /** Why something is refused. `final` is true by default: asking again is pointless. */
 export type RefusalReason = Pick<Refusal, 'code'> &
-  Partial<Pick<Refusal, 'field' | 'asked' | 'have' | 'retryAfterMs' | 'final' | 'line' | 'price'>>
+  Partial<Pick<Refusal, 'field' | 'asked' | 'have' | 'retryAfterMs' | 'final' | 'line' | 'queue' | 'price'>>
 
 export function refusal(of: Refusal['of'], { job, attempt }: OfAttempt, reason: RefusalReason): Refusal {
   return { type: 'refusal', job, attempt, of, field: '', asked: '', have: '', retryAfterMs: 0, final: true, ...reason }

@@ -158,9 +158,22 @@ export interface Refusal extends OfAttempt {
    * The number of queued requesters, including this one. If above 0, the provider will send Free when it is its turn.
    */
   line?: number
+  /** Where the job stands in the queue. The provider repeats the Refusal when that changes. */
+  queue?: QueuePlace
   /** What the provider would bid once it is free and can be paid. Only if the offer has `asksPrice`. */
   price?: Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
 }
+
+/** Counts only the jobs that wait for the same kind of unit: GPUs, or the CPU. */
+export interface QueuePlace {
+  /** Including this job. */
+  jobs: number
+  /** 1 if it is next. Absent if an allowance or the lottery decides. */
+  place?: number
+}
+
+/** The `field` of a Refusal of `free` by which a job leaves the queue. Sent only to providers that stated a place. */
+export const LEAVES_QUEUE_FIELD = 'queue'
 
 /**
  * Tells a queued requester that units are reserved for its job for 2 s. It answers with an offer, or with a Refusal if

@@ -23,6 +23,7 @@ import { initialState, leaseKey, type ProviderState, type ProviderTable } from '
 import { Turn } from './turn.ts'
 import { emptyLedger } from '../reputation/ledger.ts'
 import { reserveForWaiting } from './bidding/reservations.ts'
+import { PLACES_TIMER, updatePlaces, watchPlaces } from './bidding/places.ts'
 import { noteOwnEpochs } from './lease/hold.ts'
 import { emitAccounts, keepVoucher } from './lease/vouchers.ts'
 
@@ -42,6 +43,7 @@ export function createProvider(options: PeerOptions) {
       const turn = new Turn(options, state, at, { reputation, origin: input.type === 'message' ? input.origin : '' })
       for (const lease of handle(turn, input)) settle(turn, lease)
       reserveForWaiting(turn)
+      watchPlaces(turn, state.live)
       emitAccounts(turn, state.table)
       return turn
     }
@@ -54,8 +56,9 @@ function handle(turn: Turn, input: Input): LeaseKey[] {
     case 'message':
       return receive(turn, input.message, input.via)
     case 'timer':
-      if (input.key !== ADVERT_TIMER) return onTimer(turn, input.key)
-      announce(turn)
+      if (input.key === ADVERT_TIMER) announce(turn)
+      else if (input.key === PLACES_TIMER) updatePlaces(turn)
+      else return onTimer(turn, input.key)
       return []
     case 'report':
       return onReport(turn, input.report) ?? []

@@ -1,6 +1,6 @@
 /** The state of a provider's queue, which `waiting.ts` and `strangers-share.ts` change. */
 import type { LeaseKey } from '../effects.ts'
-import type { PeerId, Requirements, UnitId } from '../messages/messages.ts'
+import type { PeerId, QueuePlace, Requirements, UnitId } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
 
 /** Who introduced a requester, and the credit granted, in ms of the reference GPU. */
@@ -21,6 +21,8 @@ export interface Waiting extends Attempt {
   readonly askedMono: number
   /** When the requester will poll again. Set only for older versions, which do not understand Free. */
   readonly againMono?: number
+  /** The place that its requester was last told. */
+  readonly told?: QueuePlace
 }
 
 /** Units reserved for the requester at the front of the queue. */
@@ -51,4 +53,6 @@ export interface WaitQueue {
   /** A random salt for the lottery among strangers, so that nobody can generate a peer id that always wins. */
   readonly draw: string
   readonly share: Share
+  /** Whether the timer runs after which requesters are told their new places. */
+  readonly isUpdateDue?: boolean
 }

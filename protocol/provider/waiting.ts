@@ -2,7 +2,7 @@
  * The queue of requesters that were refused as busy, and the units reserved for them (README, section 5.1). It is lost
  * on restart; requesters that are still waiting retry within a minute.
  */
-import { WAITING_MS } from '../limits.ts'
+import { MAX_WAITING, WAITING_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
 import type { JobOffer, PeerId } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
@@ -10,9 +10,6 @@ import type { WaitQueue, Waiting } from './queue-state.ts'
 import { NO_SHARE } from './strangers-share.ts'
 import { leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
-
-/** The maximum queue length, in jobs. */
-export const MAX_WAITING = 256
 
 const EMPTY_QUEUE: WaitQueue = Object.freeze({ waiting: [], reservations: [], draw: '', share: NO_SHARE })
 
@@ -40,6 +37,7 @@ export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: J
     sinceMono: before?.sinceMono ?? monoMs,
     askedMono: monoMs,
     ...(before?.introduced === undefined ? {} : { introduced: before.introduced }),
+    ...(before?.told !== undefined && before.attempt === asking.attempt && { told: before.told }),
     ...(waits ? {} : { againMono: Infinity })
   }
   const others = waiting.filter((each) => each !== before)

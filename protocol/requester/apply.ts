@@ -213,10 +213,11 @@ function applyVolatile(state: RequesterState, record: RequesterVolatile): Reques
 /** Resets volatile state on a transition: an offer starts a new search, and Awards start a new round of answers. */
 function entered(live: JobLive, job: Job): JobLive {
   if (job.state === JobState.offered) {
-    const { waits, introducing, demanded } = live
+    const { waits, queuedAt, introducing, demanded } = live
     return {
       ...emptyLive(),
       ...(waits && { waits }),
+      ...(queuedAt && { queuedAt }),
       ...(introducing && { introducing }),
       ...(demanded && { demanded })
     }
@@ -227,6 +228,7 @@ function entered(live: JobLive, job: Job): JobLive {
       refused: {},
       unreachable: [],
       grants: {},
+      ...(live.waits && { waits: undefined }),
       ...(live.demanded && { demanded: undefined }),
       ...(live.unreachableSinceAt !== undefined && { unreachableSinceAt: undefined })
     }

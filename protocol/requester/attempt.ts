@@ -15,6 +15,7 @@ import { outcomeOf } from '../messages/make.ts'
 import { dropPackages, relax, relaxUnsolved } from './relax.ts'
 import type { Turn } from './turn.ts'
 import { payingNeeds } from './payment/allowance.ts'
+import { leaveQueues } from './queues.ts'
 import { withUnpaidReason } from './outcome.ts'
 
 /** How an attempt ended. `counted` is false if providers were merely busy, which does not use up a retry. */
@@ -56,6 +57,7 @@ export function endJob(
   const accepted = more.result === undefined ? '' : resultDigest(turn, more.result)
   const missing = more.missing ?? []
   for (const pool of turn.live(id).demanded?.pools ?? []) turn.send(pool, demandOf(turn, job, 0))
+  leaveQueues(turn, job)
   turn.record({
     type: 'requester/ended',
     job: id,

@@ -12,6 +12,7 @@ import { failAttempt, repeatWithdrawal } from './attempt.ts'
 import { applyRequester } from './apply.ts'
 import { deferJob, offerDeferred, refuseDeferred } from './placing/deferred.ts'
 import { onFree } from './placing/free.ts'
+import { onQueued } from './queues.ts'
 import {
   onAwardRefused,
   onAwardTimeout,
@@ -165,7 +166,10 @@ function onMessage(turn: Turn, message: Signed<Message>): void {
 function onRefusal(turn: Turn, message: MessageOf<'refusal'>): void {
   const job = turn.state.jobs[message.body.job]
   if (job === undefined) return
-  if (message.body.of === 'jobOffer') return onOfferRefused(turn, message)
+  if (message.body.of === 'jobOffer') {
+    onQueued(turn, job, message)
+    return onOfferRefused(turn, message)
+  }
   if (job.state === JobState.withdrawing) return onLeadAnswer(turn, message)
   if (job.state === JobState.running && witnesses(turn, job).includes(message.from))
     return onHeard(turn, job, message.from)

@@ -12,6 +12,7 @@ import type {
   LeaseGrant,
   Outcome,
   PeerId,
+  QueuePlace,
   Refusal,
   Requirements,
   Signed
@@ -50,6 +51,11 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   isWholeBusy?: boolean
   /** Set while all matching providers are busy. Kept across offers. */
   waits?: WaitForBusy | undefined
+  /** The busy providers that it waits for, and how often its place has changed since the offer. */
+  awaited?: PeerId[]
+  moves?: number
+  /** The providers that have told it a place in their queues. Kept across offers. */
+  queuedAt?: PeerId[] | undefined
   /** What pools answered to the offer. */
   pools?: Readonly<Record<PeerId, PoolStatus>>
   /** The pools that were last asked to start providers, and when the job first and last asked any. Kept until an Award. */
@@ -91,6 +97,13 @@ export interface WaitForBusy {
   calls: number
   untilAt?: number
   pools?: AwaitedPool[]
+  queue?: JobQueue
+}
+
+/** A job's place in the queue of one provider, as that provider states it. */
+export interface JobQueue extends QueuePlace {
+  peer: PeerId
+  resource: 'gpu' | 'cpu'
 }
 
 /** A pool that starts providers for a job, or that has a `problem` and starts none. */

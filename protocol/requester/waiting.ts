@@ -6,6 +6,7 @@ import { retryAttempt } from './attempt.ts'
 import { type Job, memberOf, queuedAt } from './job.ts'
 import { restartsOf } from './losses.ts'
 import { priceFields } from './payment/prices.ts'
+import { bestQueue } from './queues.ts'
 import type { Turn } from './turn.ts'
 
 /** The retry delay if a busy provider gives no `retryAfterMs`. */
@@ -58,13 +59,15 @@ export function waitForBusy(
     const pools = (funnel.pools ?? []).flatMap(({ peer, problem }) =>
       problem === undefined ? [] : { peer, starting: 0, expectedMs: 0, problem }
     )
+    const queue = bestQueue(job, busy)
     const waits = {
       busy: busy.length,
       calls,
+      ...(queue && { queue }),
       ...(pools.length > 0 && { pools }),
       ...(leftMs > 0 ? { untilAt: turn.at.wallMs + leftMs } : {})
     }
-    turn.updateLive(job.job, { waits })
+    turn.updateLive(job.job, { waits, awaited: busy.map(([peer]) => peer) })
     turn.emit(job, 'job:waiting', { ...waits, waitMs, ...priceFields(job, funnel.prices) })
   }
   retryAttempt(turn, job.job, { failure: undefined, counted, waitMs, funnel, busy: busy.map(([peer]) => peer) })

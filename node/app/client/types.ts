@@ -841,6 +841,17 @@ export interface JobState {
               problem?: string | undefined
             }>
           | undefined
+        /** the queue in which the job stands best, as its provider reports it; absent up to version 0.5.0 */
+        queue?:
+          | {
+              peer: string
+              resource: 'gpu' | 'cpu'
+              /** how many jobs wait there for this resource, including this one */
+              jobs: number
+              /** 1 if this job is next; absent if reputation or a lottery decides */
+              place?: number | undefined
+            }
+          | undefined
       }
     | undefined
   /** set while the job searches again, because it could not pay a provider that fits: why not */
@@ -1597,6 +1608,8 @@ export interface ProviderState {
     friend?: string | undefined
     /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
     knownAs?: string | undefined
+    /** the requester is this node */
+    isOwn?: true | undefined
     /** a replica of this node's service, which a drain stops last */
     isOwnService?: true | undefined
     phase: 'held' | 'leased' | 'started' | 'ending'
@@ -1604,6 +1617,28 @@ export interface ProviderState {
     /** utilization; absent until the work has started */
     usage?: Array<UsageMeter> | undefined
   }>
+  /** the jobs that wait for this machine, next first; absent if none does */
+  queue?:
+    | Array<{
+        job: string
+        requester: string
+        /** the requester's name, if a friend */
+        friend?: string | undefined
+        /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+        knownAs?: string | undefined
+        /** the requester is this node */
+        isOwn?: true | undefined
+        sinceAt: number
+        /** among the jobs with GPUs, or those without; absent if reputation or a lottery decides */
+        place?: number | undefined
+        /** how many providers it needs at once */
+        nodes: number
+        /** how many GPUs it needs here; 0 if it waits for the CPU */
+        gpus: number
+        /** the models and memory that it asks for, as in `--gpus`; absent for any */
+        gpuKind?: string | undefined
+      }>
+    | undefined
   /** whether the node accepts no new jobs until it is resumed */
   draining: boolean
   /** the deadline at which running jobs are stopped */

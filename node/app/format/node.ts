@@ -3,17 +3,25 @@ import { TYPED } from '../../core/installation.ts'
 import type { LeaseView, NodeStatus } from '../../jobs/node.ts'
 import type { Sink } from '../terminal/output.ts'
 import { plain } from './text.ts'
+import { LEASE_PHASES } from './hosted.ts'
 import { count } from './units.ts'
 
 /** Whose job it is: the name of a friend, or else the peer ID, which `swarm ban` needs, after any other name. */
-export function ownerOf({ friend, knownAs, requester }: Pick<LeaseView, 'friend' | 'knownAs' | 'requester'>): string {
+export function ownerOf({
+  friend,
+  knownAs,
+  requester,
+  isOwn
+}: Pick<LeaseView, 'friend' | 'knownAs' | 'requester' | 'isOwn'>): string {
+  if (isOwn === true) return 'you'
   return plain(friend ?? (knownAs === undefined ? requester : `${knownAs} ${requester}`))
 }
 
 /** Lists the jobs that this machine is hosting. */
 export function printLeases({ line }: Sink, leases: readonly LeaseView[]): void {
   line(`${count(leases.length, 'hosted job')} ${leases.length === 1 ? 'is' : 'are'} running here:`)
-  for (const lease of leases) line(`  ${lease.job}  ${plain(lease.name)}  (${lease.phase}) for ${ownerOf(lease)}`)
+  for (const lease of leases)
+    line(`  ${lease.job}  ${plain(lease.name)}  (${LEASE_PHASES[lease.phase]}) for ${ownerOf(lease)}`)
 }
 
 /** Prints the hosted jobs at the start of a drain. */

@@ -48,9 +48,10 @@ export class MemberNames {
     if (body.type === 'bid') this.#note(from, body.name)
   }
 
-  /** A requester's messages have none, so it is asked when it gets a lease. */
+  /** A requester's messages have none, so it is asked when it is queued or gets a lease. */
   onEvent({ event, peer }: LogEvent): void {
-    if (event !== 'lease:granted' || peer === undefined || peer === this.#options.self) return
+    if (event !== 'lease:granted' && event !== 'waiting:member') return
+    if (peer === undefined || peer === this.#options.self) return
     if (!this.#options.isPrivate || this.#asking.has(peer)) return
     this.#asking.add(peer)
     // Releases up to 0.5.0 refuse, and stay known by their peer IDs.

@@ -20,6 +20,7 @@ import type { UsageMeter } from '../../core/usage/view.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { NodeParts } from './parts.ts'
 import { cacheRoomMib, type HostingChange } from './host/settings.ts'
+import { queueViews } from '../hosted/queue-view.ts'
 import { leaseViews } from './views.ts'
 import { type NotOfferedCode, type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
@@ -70,19 +71,25 @@ export class ProviderSide implements Provider {
     const notOffered = reason === '' ? undefined : reason
     const hours = this.#times.hours === '' ? undefined : this.#times.hours
     const leases = leaseViews(state)
-    const parties = leases.length === 0 ? undefined : this.#parts.people.parties
+    const queue = queueViews(state.provider.live, this.#parts.self, this.#parts.clock)
+    const parties = leases.length + queue.length === 0 ? undefined : this.#parts.people.parties
+    const who = (requester: string): Pick<LeaseView, 'friend' | 'knownAs' | 'isOwn'> => ({
+      ...this.#parts.people.friendWith(requester),
+      ...parties?.knownAs(requester),
+      ...(requester === this.#parts.self && { isOwn: true as const })
+    })
     return {
       settings: this.#settings,
       leases: leases.map((lease) => ({
         ...lease,
-        ...this.#parts.people.friendWith(lease.requester),
-        ...parties?.knownAs(lease.requester),
+        ...who(lease.requester),
         ...this.#usageOf(lease),
         ...(this.#isOwnService(lease) && { isOwnService: true as const })
       })),
       draining: this.#draining,
       dataHosts: this.#parts.config.dataHosts,
       ...given({
+        queue: queue.length === 0 ? undefined : queue.map((entry) => ({ ...entry, ...who(entry.requester) })),
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
         isolation: this.#isolation,
@@ -249,8 +256,10 @@ export class ProviderSide implements Provider {
     const inForce = this.#isOwnerOnly
       ? { ...this.#settings, allow: [self], friends: [] }
       : { ...this.#settings, ...this.#audience() }
-    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: inForce } })
-    interpreter.report({ type: 'contacts', contacts: people.contacts })
+    const { contacts } = people
+    const queueing = { friendNames: contacts.friends, tellsPlaces: true }
+    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: { ...inForce, ...queueing } } })
+    interpreter.report({ type: 'contacts', contacts })
     p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])
     if (offering !== before)
       this.#parts.events.emit(

@@ -14,7 +14,7 @@ import type { Waiting } from '../queue-state.ts'
 import type { Turn } from '../turn.ts'
 import { rows } from '../units.ts'
 import { isSameJob, queueOf } from '../waiting.ts'
-import { priorityOf } from './waiting-order.ts'
+import { isAhead, priorityOf } from './waiting-order.ts'
 
 /** A queued job without GPUs. */
 interface Queued extends Waiting {
@@ -41,10 +41,10 @@ export function backfillRule(
     const isLarger = ({ packed, cpus, memoryMib }: Requirements): boolean =>
       packed !== true || cpus > needs.cpus || memoryMib > needs.memoryMib
     return queued.some((other) => {
-      const isOlder = other.priority === priority && other.sinceMono < own.sinceMono
+      const isBefore = other.priority === priority && isAhead(turn, other, own)
       // The larger job goes first. If it lost the strangers' lottery, the unit would have drained for nothing.
-      if (other.fits) return isOlder && other.againMono === undefined && isLarger(other.needs)
-      return (isOlder || other.priority > priority) && needs.termMs > other.passingTermMs
+      if (other.fits) return isBefore && other.againMono === undefined && isLarger(other.needs)
+      return (isBefore || other.priority > priority) && needs.termMs > other.passingTermMs
     })
   }
 }

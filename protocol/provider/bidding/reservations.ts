@@ -2,7 +2,14 @@
 import { RESERVATION_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
-import type { JobOffer, MessageOf, Refusal, Requirements, UnitOffer } from '../../messages/messages.ts'
+import {
+  type JobOffer,
+  LEAVES_QUEUE_FIELD,
+  type MessageOf,
+  type Refusal,
+  type Requirements,
+  type UnitOffer
+} from '../../messages/messages.ts'
 import { allocate, takenUnits } from '../allocation.ts'
 import type { Attempt } from '../bids.ts'
 import type { Reservation, Introducer, Waiting } from '../queue-state.ts'
@@ -11,6 +18,8 @@ import { settled, withRun } from '../strangers-share.ts'
 import { timerKey, type Turn } from '../turn.ts'
 import { countWaiting, dequeue, enqueue, expectAgain, forgetOld, isSameJob, queueOf, updateQueue } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
+import { tellPlace } from './places.ts'
+import { circleOf, takeTurn } from './turns.ts'
 import { firstOf, isOwnerOrFriend, type Next } from './waiting-order.ts'
 
 /**
@@ -63,6 +72,7 @@ function reserve(turn: Turn, settings: ProviderSettings, { entry, isShare, intro
   const units = (allocate(settings, needs, takenUnits(turn, reservations)) ?? []).map(({ unit }) => unit)
   const untilMono = turn.at.monoMs + RESERVATION_MS
   dequeue(turn, entry)
+  takeTurn(turn, requester)
   const made: Reservation = { requester, job, attempt, needs, units, untilMono, isShare, introduced, isClaimed: false }
   updateQueue(turn, { reservations: [...reservations, made], draw: isFirst ? String(turn.at.rng.uint32()) : draw })
   if (againMono === undefined) turn.send(requester, { type: 'free', job, attempt })
@@ -70,8 +80,12 @@ function reserve(turn: Turn, settings: ProviderSettings, { entry, isShare, intro
   turn.effects.push({ type: 'emit', event: { event: 'waiting:called', job, attempt, peer: requester, units } })
 }
 
-/** The requester declined its reservation, or the bid for it. The next one is notified at the end of this turn. */
+/**
+ * The requester declined its reservation or the bid for it, or has left the queue. The next one is notified at the end
+ * of this turn.
+ */
 export function onFreeRefused(turn: Turn, { from, body }: MessageOf<'refusal'>): void {
+  if (body.field === LEAVES_QUEUE_FIELD) dequeue(turn, { requester: from, job: body.job })
   const { reservations } = queueOf(turn)
   const left = reservations.filter((each) => !isSameJob(each, { requester: from, job: body.job }))
   if (left.length < reservations.length) updateQueue(turn, { reservations: left })
@@ -79,10 +93,14 @@ export function onFreeRefused(turn: Turn, { from, body }: MessageOf<'refusal'>):
 
 /** Queues a job that is refused as busy, and returns the queue fields for its Refusal. */
 export function queueRefused(turn: Turn, asking: Attempt, offer: JobOffer, retryAfterMs: number): Partial<Refusal> {
+  const { requester } = asking
+  const isNew = !queueOf(turn).waiting.some((each) => each.requester === requester)
   const entry = enqueue(turn, asking, offer)
   if (entry === undefined) return {}
+  if (isNew && circleOf(turn.state.live, turn.options.self, requester) === 'member')
+    turn.effects.push({ type: 'emit', event: { event: 'waiting:member', peer: requester } })
   const line = countWaiting(turn)
-  if (entry.againMono === undefined) return { line }
+  if (entry.againMono === undefined) return { line, ...tellPlace(turn, entry) }
   const isNext = firstOf(turn, queueOf(turn).waiting)?.entry === entry
   const afterMs = isNext ? Math.min(retryAfterMs, POLL_PER_PEER_MS * line) : retryAfterMs
   expectAgain(turn, entry, afterMs)
@@ -128,6 +146,7 @@ export function reservedMs(turn: Turn): number[] {
  * if the reservation was due to an introduction.
  */
 export function endWait(turn: Turn, asking: Attempt, granted: readonly UnitOffer[]): Introducer | undefined {
+  takeTurn(turn, asking.requester)
   if (turn.state.live.queue === undefined) return undefined
   dequeue(turn, asking)
   const { reservations, share } = queueOf(turn)

@@ -1,9 +1,8 @@
 /**
- * The order of a provider's queue (README, section 5.1): the owner and friends first, then peers with an allowance,
- * then strangers.
+ * The order of a provider's queue (README, section 5.1): the owner, friends and the members of a private network, then
+ * peers with an allowance, then strangers.
  */
 import { RESERVATION_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../provider-settings.ts'
 import type { PeerId, Requirements } from '../../messages/messages.ts'
 import { allowanceOf } from '../../reputation/ledger.ts'
 import { expectedRunMs, speedOfUnits } from '../../reputation/worth.ts'
@@ -13,6 +12,7 @@ import { isShort, leftMs } from '../strangers-share.ts'
 import type { Turn } from '../turn.ts'
 import { rows } from '../units.ts'
 import { queueOf } from '../waiting.ts'
+import { circleOf, compareTurns, inTurns } from './turns.ts'
 
 export interface Next {
   readonly entry: Waiting
@@ -25,9 +25,8 @@ export interface Next {
 /** Picks the entry to serve next. */
 export function firstOf(turn: Turn, waiting: readonly Waiting[]): Next | undefined {
   const next = (entry: Waiting, isShare = false): Next => ({ entry, isShare })
-  const own = waiting.filter(({ requester }) => requester === turn.options.self)
-  const [privileged] = byAge(own.length > 0 ? own : waiting.filter(({ requester }) => isOwnerOrFriend(turn, requester)))
-  if (privileged !== undefined) return next(privileged)
+  const [known] = inTurns(turn.state.live, turn.options.self, waiting)
+  if (known !== undefined) return next(known)
   const byAllowance = Map.groupBy(waiting, (entry) => effectiveAllowance(turn, entry))
   const strangers = byAllowance.get(0) ?? []
   byAllowance.delete(0)
@@ -42,8 +41,19 @@ type Asking = Pick<Waiting, 'requester' | 'needs' | 'introduced'>
 
 /** A job's priority class. Higher classes are served first. */
 export function priorityOf(turn: Turn, entry: Asking): number {
-  if (entry.requester === turn.options.self) return 3
-  return isOwnerOrFriend(turn, entry.requester) ? 2 : Number(effectiveAllowance(turn, entry) > 0)
+  const circle = circleOf(turn.state.live, turn.options.self, entry.requester)
+  return circle === undefined ? Number(effectiveAllowance(turn, entry) > 0) : PRIORITIES[circle]
+}
+
+/** A private network has neither allowances nor strangers in its queues. */
+const PRIORITIES = Object.freeze({ own: 3, friend: 2, member: 1 })
+
+type Queued = Pick<Waiting, 'requester' | 'sinceMono'>
+
+/** Whether `a` comes before `b`, which has the same priority. */
+export function isAhead({ state, options }: Turn, a: Queued, b: Queued): boolean {
+  const takesTurns = circleOf(state.live, options.self, a.requester) !== undefined
+  return takesTurns ? compareTurns(state.live, a, b) < 0 : a.sinceMono < b.sinceMono
 }
 
 /** The requester's own allowance, or else its introducer's, capped by the amount of the introduction. */
@@ -65,8 +75,8 @@ function introducer(turn: Turn, { requester, needs, introduced }: Waiting): Intr
  * Whether the requester is this node, a friend, or on the allowlist by name. Owners expect these to be served first.
  */
 export function isOwnerOrFriend(turn: Turn, requester: PeerId): boolean {
-  const { allow = [], friends = [] }: Partial<ProviderSettings> = turn.state.live.settings ?? {}
-  return requester === turn.options.self || friends.includes(requester) || allow.includes(requester)
+  const circle = circleOf(turn.state.live, turn.options.self, requester)
+  return circle === 'own' || circle === 'friend'
 }
 
 /**

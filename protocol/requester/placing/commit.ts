@@ -20,6 +20,7 @@ import { termsFor } from '../options.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { speedOfUnits } from '../../reputation/worth.ts'
 import type { Introducing } from '../state.ts'
+import { leaveQueues } from '../queues.ts'
 import type { Turn } from '../turn.ts'
 import { survivesLosses } from '../../messages/roster.ts'
 import { absenceTerms, silenceOf } from './absence.ts'
@@ -146,6 +147,7 @@ function formWhenLeased(turn: Turn, id: JobId): void {
   }
   turn.record({ type: 'requester/formed', job: id, attempt: job.attempt })
   turn.emit(job, 'job:leased', { peers: Object.keys(leased) })
+  leaveQueues(turn, job, Object.keys(leased))
 }
 
 function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Commit {

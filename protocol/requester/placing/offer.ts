@@ -253,6 +253,8 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
       callers.map(([peer]) => peer)
     )
   }
+  // What it waited for before is no longer the reason.
+  if (turn.live(id).waits !== undefined) turn.updateLive(id, { waits: undefined })
   if (isSoonFree)
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: CLEANUP_RETRY_MS, funnel })
   const silent = silentPeers(turn, job).length

@@ -1,20 +1,25 @@
-/** The jobs that run on this machine, and whose they are. */
+/** The jobs that run on this machine or wait for it, and whose they are. */
 import type { JSX } from 'preact'
 import { units } from '../../format/gpus.ts'
-import { shortPeer } from '../../format/units.ts'
+import { LEASE_PHASES, requesterName, wantedText } from '../../format/hosted.ts'
+import { count, duration, shortPeer } from '../../format/units.ts'
 import { CPU_METER } from '../../../core/usage/view.ts'
 import type { LeaseView, NodeStatus } from '../../../jobs/node.ts'
+import type { QueuedView } from '../../../jobs/node-schema.ts'
 import { Confirm } from '../parts/controls.tsx'
 import { Card, Empty, Table, Theirs, ONLY_LOOKS } from '../parts/layout.tsx'
 
-const PHASES: Record<LeaseView['phase'], string> = {
-  held: 'reserved',
-  leased: 'preparing',
-  started: 'running',
-  ending: 'stopping'
+export function Guests({ status }: { status: NodeStatus }): JSX.Element {
+  const { queue = [] } = status.provider
+  return (
+    <>
+      <Hosted status={status} />
+      {queue.length > 0 && <Queue queue={queue} />}
+    </>
+  )
 }
 
-export function Guests({ status }: { status: NodeStatus }): JSX.Element {
+function Hosted({ status }: { status: NodeStatus }): JSX.Element {
   const { leases } = status.provider
   return (
     <Card title="Hosted jobs">
@@ -26,7 +31,7 @@ export function Guests({ status }: { status: NodeStatus }): JSX.Element {
           heads={['Job', 'Requester', 'Resources', 'Utilization', '']}
           rows={leases.map((lease) => [
             <>
-              <Theirs>{lease.name}</Theirs> <span class="muted">{PHASES[lease.phase]}</span>
+              <Theirs>{lease.name}</Theirs> <span class="muted">{LEASE_PHASES[lease.phase]}</span>
             </>,
             lease.requester === status.peer ? (
               'you'
@@ -51,6 +56,24 @@ export function Guests({ status }: { status: NodeStatus }): JSX.Element {
           ])}
         />
       )}
+    </Card>
+  )
+}
+
+/** Next first. Offers do not name their jobs, so there are only IDs. */
+function Queue({ queue }: { queue: readonly QueuedView[] }): JSX.Element {
+  return (
+    <Card title="Queue" about={`${count(queue.length, 'job')} waiting for this machine`}>
+      <Table
+        label="Waiting jobs"
+        heads={['Requester', 'Needs', 'Waited', 'Job']}
+        rows={queue.map((entry) => [
+          <Theirs>{requesterName(entry)}</Theirs>,
+          <Theirs>{wantedText(entry)}</Theirs>,
+          duration(Math.max(0, Date.now() - entry.sinceAt)),
+          entry.job
+        ])}
+      />
     </Card>
   )
 }

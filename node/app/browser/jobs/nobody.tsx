@@ -42,13 +42,16 @@ export function Nobody({ view }: { view: JobView }): JSX.Element | null {
     ['bid', funnel.bids]
   ]
   const most = Math.max(1, ...steps.map(([, count]) => count))
-  const refusals = funnel.refusals.toSorted((a, b) => b.count - a.count)
-  const lines = refusalLines(funnel, 'YOUR-PEER-ID')
+  // A job that is queued needs no advice to queue it.
+  const refusals = funnel.refusals
+    .filter(({ code }) => waiting === undefined || code !== 'busy')
+    .toSorted((a, b) => b.count - a.count)
+  const lines = refusalLines({ refusals }, 'YOUR-PEER-ID')
   const advice = funnelAdvice(funnel, nodes)
   return (
     <Card
       title={phase === 'ended' ? 'No provider accepted the job' : 'Waiting for a provider'}
-      about={waiting?.why ?? ''}
+      about={capitalised(waiting?.why ?? '')}
     >
       <ol class="funnel">
         {steps.map(([name, count]) => (

@@ -3,11 +3,13 @@ import { priorityText } from '../../format/earnings.ts'
 import { ANY_IMAGE, NO_IMAGE } from '../../../../protocol/fit/image.ts'
 import { withheldText } from '../../../lease/gpus/withheld.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
+import type { QueuedView } from '../../../jobs/node-schema.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'
 import { TYPED } from '../../../core/installation.ts'
 import { asking } from '../../connection/connect.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
+import { LEASE_PHASES, requesterName, wantedText } from '../../format/hosted.ts'
 import { newerVersion, ownerOf } from '../../format/node.ts'
 import { type Fields, printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -232,15 +234,34 @@ function reputationText(standing: NodeStatus['standing'] = NO_REPUTATION): strin
   return `provided ${hours(gaveMs)}; ${priorityText(standing)}`
 }
 
-export function work({ provider: { leases }, relaying, activeJobs, standing, pools = [] }: NodeStatus): Fields {
+const SHOWN_QUEUED = 10
+
+/** Who waits for this machine, next first. */
+function queueText(queue: readonly QueuedView[]): string {
+  const lines = queue.slice(0, SHOWN_QUEUED).map((entry) => {
+    const waited = duration(Math.max(0, Date.now() - entry.sinceAt))
+    return `${entry.job} for ${requesterName(entry)}: has waited ${waited} for ${wantedText(entry)}`
+  })
+  const rest = queue.length - lines.length
+  return [...lines, ...(rest === 0 ? [] : [`and ${rest} more; --json lists all`])].join('\n')
+}
+
+export function work({
+  provider: { leases, queue = [] },
+  relaying,
+  activeJobs,
+  standing,
+  pools = []
+}: NodeStatus): Fields {
   return {
     leases:
       leases
         .map(
           ({ job, name, phase, units: leased, ...lease }) =>
-            `${job} ${plain(name)} (${phase}, ${units(leased)}) for ${ownerOf(lease)}`
+            `${job} ${plain(name)} (${LEASE_PHASES[phase]}, ${units(leased)}) for ${ownerOf(lease)}`
         )
         .join('\n') || 'none',
+    queue: queueText(queue),
     pools: pools.map((pool) => `${plain(pool.name)}  ${poolLine(pool)}`).join('\n'),
     reputation: reputationText(standing),
     relays:

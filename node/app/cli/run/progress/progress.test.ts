@@ -93,6 +93,20 @@ test('a job that waits says why, who calls and for how long, once however often 
   t.is(printed.length, 2)
 })
 
+test("a pipe gets a line whenever a job's place in the queue changes", (t) => {
+  const printed: string[] = []
+  const steps = { now: () => {}, note: (text: string) => printed.push(text) } as unknown as Steps
+  const show = createProgress({ steps, sink: { isTerminal: false } as Sink, showPlan: false })
+  for (const place of [2, 2, 3, 2]) {
+    const queue = { peer: 'p', resource: 'gpu', jobs: 4, place }
+    show({ event: 'job:queue-moved', t: 0, mono: 0, node: '', busy: 1, calls: 1, queue }, jobOf({ nodes: 1 }))
+  }
+  t.deepEqual(
+    printed,
+    [2, 3, 2].map((place) => `queued: number ${place} of 4 jobs waiting for GPUs; the only provider that fits is busy`)
+  )
+})
+
 test('a pipe gets a line when a long build moves on, and each minute while it does not', (t) => {
   const notes = (isTerminal: boolean): string[] => {
     const printed: string[] = []

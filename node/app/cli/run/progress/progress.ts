@@ -1,5 +1,6 @@
 /** Turns the events of a job into numbered steps. The event says when something happened, the job's state says to whom. */
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
+import { refusalLabel } from '../../../../../protocol/market/refusal-words.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView, ProgressView } from '../../../../jobs/job.ts'
 import { busyText, isPoolStarting, poolWaitText, type WaitingForBusy } from '../../../../core/text/waiting-for-busy.ts'
@@ -99,9 +100,12 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
       for (const line of currentPriceLines(event as Priced)) context.steps.note(line)
     const shown = arePricesShown ? { ...event, prices: [] } : event
     arePricesShown ||= event['prices'] !== undefined
-    if (event.event === 'job:waiting') return showWaiting(context, waits, event)
-    // The same providers are asked again, which is nothing new.
-    if (event.event === 'job:offered' && waits.size > 0) return
+    if (event.event === 'job:waiting' || event.event === 'job:queue-moved') return showWaiting(context, waits, event)
+    if (event.event === 'job:offered' && waits.size > 0) {
+      // The same providers are asked again, which is nothing new, unless none of them is busy any more.
+      if (view.waiting === undefined) context.steps.now('looking for a provider')
+      return
+    }
     if (event.event === 'job:planned' || event.event === 'job:awarded') waits.clear()
     const lastKey = planKey(plan)
     // Only the first plan explains restarts. After a wait, it is not that of the first attempt.
@@ -118,9 +122,12 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
 function showWaiting({ steps, sink, asks }: ProgressContext, said: Set<string>, event: LogEvent): void {
   const waiting = event as unknown as WaitingForBusy & { untilAt?: number }
   const text = waitingText(waiting, event.t)
-  const topic = poolWaitText(waiting)
+  // Jobs that queue behind this one are not worth another line.
+  const topic = `${poolWaitText(waiting)} ${waiting.queue?.place ?? ''}`
   const isFirst = said.size === 0
   const isNews = !said.has(topic)
+  // A job that was overtaken returns to a place that it had before.
+  if (waiting.queue !== undefined) said.clear()
   said.add(topic)
   // A question follows on a terminal, over which nothing may be drawn.
   const isAsking = isFirst && asks === true
@@ -135,7 +142,7 @@ function hasPoolCause({ pools = [] }: WaitingForBusy): boolean {
   return pools.some(({ pending, problem }) => (pending ?? problem) !== undefined)
 }
 
-/** `all 7 providers are busy; you are called when one is free (waits 10 min at most)` */
+/** `all 7 providers are busy; the job is queued and starts when one is free (waiting up to 10 min)` */
 export function waitingText(waiting: WaitingForBusy & { untilAt?: number }, nowAt: number): string {
   const { untilAt } = waiting
   return `${plain(busyText(waiting))}${untilAt === undefined ? '' : ` (waiting up to ${duration(Math.max(0, untilAt - nowAt))})`}`
@@ -222,7 +229,7 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       )
     case 'job:refused':
       if (event['of'] === 'award')
-        steps.note(`${nameOf(view, event.peer)} refused the lease: ${plain(event['code'] as string)}`)
+        steps.note(`${nameOf(view, event.peer)} refused the lease: ${plain(refusalLabel(String(event['code'])))}`)
       return
     case 'job:withdrawing':
       return steps.now('aborting this attempt')

@@ -1,0 +1,23 @@
+/** The jobs that run on this machine or wait for it, in words for its owner. */
+import type { LeaseView } from '../../jobs/node.ts'
+import type { QueuedView } from '../../jobs/node-schema.ts'
+import { plain } from './text.ts'
+import { count, shortPeer } from './units.ts'
+
+export const LEASE_PHASES: Readonly<Record<LeaseView['phase'], string>> = {
+  held: 'reserved',
+  leased: 'preparing',
+  started: 'running',
+  ending: 'stopping'
+}
+
+export function requesterName({ isOwn, friend, knownAs, requester }: QueuedView): string {
+  return isOwn === true ? 'you' : plain(friend ?? knownAs ?? shortPeer(requester))
+}
+
+/** `2 GPUs (A100:80GB) on each of 3 providers`, or `the CPU`. */
+export function wantedText({ gpus, gpuKind, nodes }: QueuedView): string {
+  const units = gpus === 0 ? 'the CPU' : count(gpus, 'GPU')
+  const kind = gpuKind === undefined ? '' : ` (${plain(gpuKind)})`
+  return `${units}${kind}${nodes > 1 ? ` on each of ${nodes} providers` : ''}`
+}

@@ -1,0 +1,61 @@
+import test from 'ava'
+import { refusal } from '../../messages/make.ts'
+import { type JobOffer, LEAVES_QUEUE_FIELD, type Requirements } from '../../messages/messages.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
+import { Bench, running } from '../_bench.ts'
+import { alice, JOB, named, NEEDS, REQUESTER, SETTINGS } from '../_fixtures.ts'
+
+const FRIENDLY: ProviderSettings = { ...SETTINGS, friends: ['anna', 'laptop', 'ben'], tellsPlaces: true }
+
+/** A provider with one GPU, which runs a job. */
+const busy = (settings = FRIENDLY): Bench => running({}, new Bench(alice, settings, 1, 2))
+
+function offerOf(by: string, number: number, needs: Requirements = NEEDS): JobOffer {
+  return { type: 'jobOffer', attempt: 1, name: '', needs, addrs: [], oneIn: 0, waits: true, ...named(`${number}`, by) }
+}
+
+function queue(bench: Bench, peers: readonly string[]): Bench {
+  for (const [number, peer] of peers.entries()) bench.hear(peer, offerOf(peer, number)).wait(1)
+  return bench
+}
+
+/** Frees the GPU, and lets everybody decline it. Returns who was called. */
+function calls(bench: Bench): string[] {
+  bench.hear(REQUESTER, { type: 'release', job: JOB, attempt: 1, cause: 'stopped' }).stopped()
+  const called: string[] = []
+  for (let [free] = bench.sent('free'); free !== undefined && called.length < 20; [free] = bench.sent('free')) {
+    called.push(free.to)
+    bench.hear(free.to, refusal('free', free.body, { code: 'superseded' }))
+  }
+  return called
+}
+
+test('the machines of one friend share a turn', (t) => {
+  const bench = busy({ ...FRIENDLY, friendNames: { anna: 'anna', laptop: 'anna', ben: 'ben' } })
+  t.deepEqual(calls(queue(bench, ['anna', 'laptop', 'ben', 'ben'])), ['anna', 'ben', 'laptop', 'ben'])
+})
+
+test('members of a private network take turns, after the owner and friends', (t) => {
+  const bench = busy()
+  bench.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true })
+  queue(bench, ['m1', 'm1', 'm1', 'm2', 'm2', 'ben', alice])
+  t.deepEqual(calls(bench), [alice, 'ben', 'm1', 'm2', 'm1', 'm2', 'm1'])
+})
+
+test('a friend learns her place, and a stranger only the length of the queue', (t) => {
+  const bench = queue(busy(), ['anna', 'anna', 'anna'])
+  t.deepEqual(bench.hear('eve', offerOf('eve', 0)).sent('refusal')[0]?.body.queue, { jobs: 4 })
+  t.deepEqual(bench.hear('ben', offerOf('ben', 0)).sent('refusal')[0]?.body.queue, { jobs: 5, place: 2 })
+})
+
+test('when a job leaves, the others are told once, and nobody can remove the job of another', (t) => {
+  const bench = queue(busy(), ['anna', 'ben']).wait(2_000)
+  const leaving = refusal('free', offerOf('anna', 0), { code: 'superseded', field: LEAVES_QUEUE_FIELD })
+  t.deepEqual(bench.hear('ben', leaving).wait(2_000).sent('refusal'), [])
+  const told = bench.hear('anna', leaving).wait(2_000).sent('refusal')
+  t.deepEqual(
+    told.map(({ to, body }) => [to, body.queue]),
+    [['ben', { jobs: 1, place: 1 }]]
+  )
+  t.deepEqual(bench.wait(2_000).sent('refusal'), [])
+})

@@ -1,0 +1,54 @@
+/** A job's place in the queues of busy providers (README, section 5.1). */
+import { MAX_WAITING } from '../limits.ts'
+import { refusal } from '../messages/make.ts'
+import { LEAVES_QUEUE_FIELD, type PeerId, type Refusal, RefusalCode, type Signed } from '../messages/messages.ts'
+import type { Job } from './job.ts'
+import { JobState } from './job-states.ts'
+import type { JobQueue } from './state.ts'
+import type { Turn } from './turn.ts'
+
+/** Bounds the events that providers can cause between two offers. */
+const MAX_MOVES = 64
+/** Bounds the providers that are told when the job stops waiting. */
+const MAX_QUEUES = 64
+
+/** The queue in which the job stands best, among those of these busy providers. */
+export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): JobQueue | undefined {
+  const resource = job.spec.needs.gpus === undefined ? 'cpu' : 'gpu'
+  const queues = busy.flatMap(([peer, { queue }]): JobQueue[] => {
+    if (queue === undefined) return []
+    const { jobs, place = 0 } = queue
+    if (jobs < 1 || jobs > MAX_WAITING || place > jobs) return []
+    return [{ peer, resource, jobs, ...(place > 0 && { place }) }]
+  })
+  return queues.sort((a, b) => (a.place ?? a.jobs) - (b.place ?? b.jobs) || a.jobs - b.jobs)[0]
+}
+
+/** Notes who has queued the job. If this repeats a Refusal while the job waits, its place has changed. */
+export function onQueued(turn: Turn, job: Job, { from, body }: Signed<Refusal>): void {
+  if (body.queue === undefined || body.attempt !== job.attempt) return
+  const { queuedAt = [], waits, refused, awaited = [], moves = 0 } = turn.live(job.job)
+  if (job.state === JobState.offered && !queuedAt.includes(from))
+    turn.updateLive(job.job, { queuedAt: [...queuedAt, from].slice(-MAX_QUEUES) })
+  const before = refused[from]
+  if (job.state !== JobState.waiting || waits === undefined || before === undefined || !awaited.includes(from)) return
+  turn.note(job.job, 'refused', from, { ...before, queue: body.queue })
+  const busy = Object.entries(turn.live(job.job).refused).filter(([peer]) => awaited.includes(peer))
+  const queue = bestQueue(job, busy)
+  if (queue === undefined || moves >= MAX_MOVES || isSameQueue(queue, waits.queue)) return
+  turn.updateLive(job.job, { waits: { ...waits, queue }, moves: moves + 1 })
+  turn.emit(job, 'job:queue-moved', { ...waits, queue })
+}
+
+function isSameQueue(a: JobQueue, b: JobQueue | undefined): boolean {
+  return a.peer === b?.peer && a.jobs === b.jobs && a.place === b.place
+}
+
+/** Tells providers that the job waits no more, so that they stop counting it. Those in `except` know already. */
+export function leaveQueues(turn: Turn, job: Job, except: readonly PeerId[] = []): void {
+  const { queuedAt } = turn.live(job.job)
+  if (queuedAt === undefined) return
+  const leaving = refusal('free', job, { code: RefusalCode.superseded, field: LEAVES_QUEUE_FIELD })
+  for (const peer of queuedAt) if (!except.includes(peer) && turn.allows(job, peer)) turn.send(peer, leaving)
+  turn.updateLive(job.job, { queuedAt: undefined })
+}
