@@ -28,7 +28,7 @@ test('drain names the jobs that it waits for, and ends with the last one', async
   const child = start(['drain', '--deadline', '10m'], at)
   await child.printed(
     'stderr',
-    new RegExp(`1 hosted job is running here:\n +${JOB} +theirs +\\(started\\) for ${OTHER}`)
+    new RegExp(`1 hosted job is running here:\n +${JOB} +theirs +\\(running\\) for ${OTHER}`)
   )
   t.deepEqual(node.calls, [['drain', { deadlineMs: 600_000 }]])
   change({ leases: [] })

@@ -125,7 +125,7 @@ onProvider(
     terminal.kill('SIGINT')
     await terminal.printed(
       'stderr',
-      /1 hosted job is running here:\n {2}j-\w+ {2}slow {2}\(started\) for 12D3KooW.*\n.*Ctrl\+C again/
+      /1 hosted job is running here:\n {2}j-\w+ {2}slow {2}\(running\) for 12D3KooW.*\n.*Ctrl\+C again/
     )
     // Two signals within a quarter of a second count as one, because a terminal and a wrapper may both send them.
     const firstAt = performance.now()
