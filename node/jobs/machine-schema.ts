@@ -63,9 +63,7 @@ export const MachineSchema = ReportSchema.extend({
   warnings: z.array(z.string()).describe('such as `gpu-hot`, `disk-low` or `outdated`'),
   relation: z.enum(['self', 'mine', 'friend', 'member']),
   friend: z.string().optional().describe('the friend who owns it'),
-  state: z
-    .enum(['online', 'offline', 'checking'])
-    .describe('unless it is online, the other fields are those of the last contact'),
+  isOnline: z.boolean().describe('if not, the other fields are those of the last contact'),
   lastContactAt: Count.optional().describe('absent if there was none')
 })
 

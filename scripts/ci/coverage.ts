@@ -113,6 +113,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/jobs/costs': ['testnet/guarantees/costs.system.test.ts'],
   'node/jobs/prices': ['testnet/guarantees/prices.system.test.ts'],
   'node/jobs/measuring': cli('providers'),
+  'node/jobs/machines': local('machines'),
   'node/jobs/people': cli('strangers'),
   'node/jobs/pool': ['testnet/clusters'],
   'node/jobs/projects': ['testnet/examples/ci'],

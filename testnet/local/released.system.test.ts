@@ -9,6 +9,8 @@ import { addressOf, checksummed, newKey } from '../../node/core/chain/keys.ts'
 import { projectFile, writeProject } from '../../node/files/transfer/upload/_projects.ts'
 import { createIdentity } from '../../node/network/p2p/identity.ts'
 import { forwardPort } from './_forward.ts'
+import { TIMEOUT_MS } from './_running.ts'
+import { until } from './process.ts'
 import { sentBytes } from './_sent-bytes.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
 import { TASKS_ON_ALL_NODES } from './_unguessable.ts'
@@ -219,6 +221,17 @@ const unexpectedRay: Check = async (t, { stage, from }) => {
   t.regex(job.stdout, /started before: True\n.*nodes: 2$/ms)
 }
 
+/** A node of the release sends no report, so the list shows its advert. */
+const listedByAdvert: Check = async (t, { stage, from, to }) => {
+  if (to.main === undefined) return
+  const { peer } = JSON.parse((await stage.swarm(to, 'status', '--json')).stdout)
+  t.is((await stage.swarm(from, 'own', 'add', peer)).code, 0)
+  const isListed = async (): Promise<true | undefined> =>
+    /you +available +now +0\.4\.0 +CPU +\d of 1 .* outdated$/m.test((await stage.swarm(from, 'machines')).stdout) ||
+    undefined
+  await until('the node of the release to be listed', isListed, TIMEOUT_MS)
+}
+
 /** A provider of the release has no check, so it reports its own changes, and takes no strict job. */
 const packageDifferences: Check = async (t, { stage, from, to }) => {
   const dir = stage.folder('import tiny_dep')
@@ -326,6 +339,10 @@ it(`${TITLE} nodes of 0.5.0 run jobs, maps and pipelines with new ones, and pay 
 
 it(`${TITLE} a job that uses Ray unexpectedly runs on 0.5.0 and a new node together, whoever asks`, async (t) => {
   await bothWays(t, '0.5.0', [unexpectedRay])
+})
+
+it(`${TITLE} a node of 0.5.0 appears in the list of machines with its advert`, async (t) => {
+  await bothWays(t, '0.5.0', [listedByAdvert])
 })
 
 it(`${TITLE} differences from a project are reported between 0.5.0 and new nodes, whoever asks`, async (t) => {

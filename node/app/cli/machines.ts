@@ -6,7 +6,6 @@ import { ensureNode } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
 import * as text from '../format/machines.ts'
 import { printFields, printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
 import { answer } from '../http/client.ts'
 import { type Output, printJson, type Sink } from '../terminal/output.ts'
 
@@ -32,7 +31,7 @@ export async function showMachines(invocation: Invocation<{ forget?: true }>): P
 function findMachine(machines: readonly MachineView[], wanted: string): MachineView {
   const idEnd = wanted.replace(/^…/, '')
   const byId = machines.filter(({ peer }) => idEnd.length >= ID_END_CHARS && peer.endsWith(idEnd))
-  const byName = machines.filter(({ name }) => plain(name).toLowerCase() === wanted.toLowerCase())
+  const byName = machines.filter(({ name }) => text.peerText(name).toLowerCase() === wanted.toLowerCase())
   const found = byId.length > 0 ? byId : byName
   const [machine] = found
   if (machine === undefined) throw new UsageError(`no machine is named ${wanted}; \`swarm machines\` lists them`)
@@ -48,7 +47,7 @@ function printList({ out, err }: Output, machines: readonly MachineView[]): void
     { head: 'OWNER', least: 12, leaveOut: 3, cell: text.ownerText },
     { head: 'STATE', cell: (machine) => colouredState(out, machine) },
     { head: 'SEEN', leaveOut: 6, cell: (machine) => text.contactText(machine, nowAt) },
-    { head: 'VERSION', least: 9, leaveOut: 1, cell: ({ version }) => plain(version) },
+    { head: 'VERSION', least: 9, leaveOut: 1, cell: ({ version }) => text.peerText(version) },
     { head: 'GPUS', least: 12, leaveOut: 5, cell: text.unitsText },
     { head: 'IN USE', leaveOut: 4, cell: text.useText },
     { head: 'PRICE/h', right: true, leaveOut: 2, cell: text.yourPriceText },
@@ -62,23 +61,25 @@ function printList({ out, err }: Output, machines: readonly MachineView[]): void
 }
 
 function printMachine({ out, err }: Output, machine: MachineView): void {
-  const { details, state } = machine
+  const { details, isOnline } = machine
   printFields(out, {
     machine: text.machineName(machine),
     peer: machine.peer,
     owner: text.ownerText(machine),
     state: colouredState(out, machine),
-    reason: plain(details?.notOffered ?? ''),
+    reason: text.peerText(details?.notOffered ?? ''),
     seen: text.contactText(machine, Date.now()),
-    version: plain(machine.version),
+    version: text.peerText(machine.version),
     GPUs: text.unitsText(machine),
     'in use': text.useText(machine),
     'price/h': text.yourPriceText(machine),
-    warnings: [text.warningTexts(machine).join(', '), ...(details?.warnings.map(plain) ?? [])].join('\n').trim(),
+    warnings: [text.warningTexts(machine).join(', '), ...(details?.warnings.map(text.peerText) ?? [])]
+      .join('\n')
+      .trim(),
     jobs: details === undefined ? '' : text.jobLines(details).join('\n') || 'none',
     earnings: details === undefined ? '' : text.earningsText(details)
   })
-  if (details === undefined && state === 'online') err.line(err.colors.dim(text.noDetailsText(machine)))
+  if (details === undefined && isOnline) err.line(err.colors.dim(text.noDetailsText(machine)))
 }
 
 function colouredState({ colors }: Sink, machine: MachineView): string {

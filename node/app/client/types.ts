@@ -2017,8 +2017,8 @@ export interface Operations {
         relation: 'self' | 'mine' | 'friend' | 'member'
         /** the friend who owns it */
         friend?: string | undefined
-        /** unless it is online, the other fields are those of the last contact */
-        state: 'online' | 'offline' | 'checking'
+        /** if not, the other fields are those of the last contact */
+        isOnline: boolean
         /** absent if there was none */
         lastContactAt?: number | undefined
       }>

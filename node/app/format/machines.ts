@@ -21,8 +21,9 @@ const NOT_OFFERED = new Map<string, string>(
     'gpus-withheld': 'GPUs not available',
     pool: 'pool not ready',
     'not-allowed': 'not offered to you',
-    'no-advert': 'offers nothing'
-  } satisfies Record<NotOfferedCode | 'not-allowed' | 'no-advert', string>)
+    'no-advert': 'offers nothing',
+    'no-answer': 'no answer yet'
+  } satisfies Record<NotOfferedCode | 'not-allowed' | 'no-advert' | 'no-answer', string>)
 )
 
 /** Reasons that nobody has chosen. */
@@ -50,23 +51,28 @@ const WARNINGS = new Map<string, string>(
   } satisfies Record<(typeof SHARED_ALERTS)[number] | 'outdated', string>)
 )
 
+/** A peer's text without control characters, or marks that would reverse the rest of a line. */
+export function peerText(text: string): string {
+  return plain(text).replace(/\p{Bidi_Control}/gu, '')
+}
+
 export function machineName({ name, peer }: MachineView): string {
-  return plain(name) || shortPeer(peer)
+  return peerText(name) || shortPeer(peer)
 }
 
 export function ownerText({ relation, friend }: MachineView): string {
   if (relation === 'self') return 'this machine'
-  return relation === 'mine' ? 'you' : plain(friend ?? 'member')
+  return relation === 'mine' ? 'you' : peerText(friend ?? 'member')
 }
 
-export function stateText({ state, notOffered, use, units }: MachineView): string {
-  if (state !== 'online') return state === 'offline' ? 'offline' : 'no answer yet'
+export function stateText({ isOnline, notOffered, use, units }: MachineView): string {
+  if (!isOnline) return 'offline'
   if (notOffered !== undefined) return NOT_OFFERED.get(notOffered) ?? notOffered
   return use !== undefined && use.busy > 0 && use.busy >= units.length ? 'busy' : 'available'
 }
 
-export function lookOf({ state, notOffered }: MachineView): 'good' | 'rest' | 'bad' {
-  if (state !== 'online') return state === 'offline' ? 'bad' : 'rest'
+export function lookOf({ isOnline, notOffered }: MachineView): 'good' | 'rest' | 'bad' {
+  if (!isOnline) return 'bad'
   if (notOffered === undefined) return 'good'
   return FAULTS.has(notOffered) ? 'bad' : 'rest'
 }
@@ -75,8 +81,8 @@ export function needsAttention(machine: MachineView): boolean {
   return lookOf(machine) === 'bad' || machine.warnings.length > 0
 }
 
-export function contactText({ state, lastContactAt }: MachineView, nowAt: number): string {
-  if (state === 'online') return 'now'
+export function contactText({ isOnline, lastContactAt }: MachineView, nowAt: number): string {
+  if (isOnline) return 'now'
   return lastContactAt === undefined ? 'unknown' : ago(lastContactAt, nowAt)
 }
 
@@ -85,7 +91,7 @@ export function unitsText({ units }: MachineView): string {
   const names = units.map(({ model, memoryGb, claimed }) =>
     model === 'cpu'
       ? 'CPU'
-      : `${plain(model).toUpperCase()}${memoryGb === 0 ? '' : ` ${memoryGb}GB`}${claimed ? ' (claimed)' : ''}`
+      : `${peerText(model).toUpperCase()}${memoryGb === 0 ? '' : ` ${memoryGb}GB`}${claimed ? ' (claimed)' : ''}`
   )
   const groups = Map.groupBy(names, (name) => name)
   return [...groups].map(([name, { length }]) => (length === 1 ? name : `${length} × ${name}`)).join(', ')
@@ -111,22 +117,18 @@ export function warningTexts({ warnings }: MachineView): string[] {
 
 /** `12 machines: 11 online, 1 offline` */
 export function machinesLine(machines: readonly MachineView[]): string {
-  const online = machines.filter(({ state }) => state === 'online').length
-  const offline = machines.filter(({ state }) => state === 'offline').length
-  const silent = machines.length - online - offline
-  const parts = [`${online} online`]
-  if (offline > 0) parts.push(`${offline} offline`)
-  if (silent > 0) parts.push(`${silent} without an answer yet`)
-  return `${count(machines.length, 'machine')}: ${parts.join(', ')}`
+  const online = machines.filter(({ isOnline }) => isOnline).length
+  const offline = machines.length - online
+  return `${count(machines.length, 'machine')}: ${online} online${offline === 0 ? '' : `, ${offline} offline`}`
 }
 
 export function jobLines({ jobs }: MachineDetails): string[] {
-  return jobs.map(({ job, name, requester }) => plain(`${name} (${job}) for ${requester}`))
+  return jobs.map(({ job, name, requester }) => peerText(`${name} (${job}) for ${requester}`))
 }
 
 export function earningsText({ month, providedMs, earned }: MachineDetails): string {
   const money = earned.map(({ micro, currency }) => formatTotal(micro, currency)).join(' and ')
-  return `${hours(providedMs)} provided${money === '' ? '' : `, ${money} earned`} in ${plain(month)}`
+  return `${hours(providedMs)} provided${money === '' ? '' : `, ${money} earned`} in ${peerText(month)}`
 }
 
 /** Why an online machine shows no jobs and earnings. */

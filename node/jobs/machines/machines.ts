@@ -21,9 +21,13 @@ const LIST_MS = 3_000
 const LOOKUP_MS = 5_000
 const MAX_ADVERTS = 1024
 /** How long an answer counts while somebody looks at the list, and while nobody does. */
-const FRESH_MS = { online: 2_000, offline: 30_000, unwatched: HOUR_MS }
+const FRESH_MS = { online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
 /** A member that stays away for this long leaves the list. Friends and own machines stay. */
 const MEMBER_KEPT_MS = 90 * DAY_MS
+
+/** A machine that is still being asked no longer shows an answer of this age. */
+const OVERDUE_MS = 20_000
+const NO_REPORT: Report = { name: '', version: '', units: [], warnings: [] }
 
 type Relation = MachineView['relation']
 
@@ -71,12 +75,14 @@ export class Machines {
     const { p2p, ownReport, now } = this.#options
     await settleWithin(LIST_MS, this.#refresh())
     const connected = this.#connected()
-    const others = [...this.#relations(connected)].map(([peer, relation]) => this.#view(peer, relation, connected))
+    const others = [...this.#relations(connected)].map(([peer, relation]) =>
+      this.#view(peer, relation, connected.has(peer))
+    )
     const order: Relation[] = ['mine', 'friend', 'member']
     return [
-      { peer: p2p.self, relation: 'self', state: 'online', lastContactAt: now(), ...(await ownReport()) },
+      { peer: p2p.self, relation: 'self', isOnline: true, lastContactAt: now(), ...(await ownReport()) },
       ...others
-        .filter(({ isTemporary, state }) => isTemporary !== true || state === 'online')
+        .filter(({ isTemporary, isOnline }) => isTemporary !== true || isOnline)
         .sort(
           (a, b) =>
             order.indexOf(a.relation) - order.indexOf(b.relation) ||
@@ -105,21 +111,20 @@ export class Machines {
 
   /** Asks every machine whose answer is not fresh. Adverts reveal members that this node is not connected to. */
   async #refresh(): Promise<void> {
+    const { known, isPrivate, people, p2p } = this.#options
     const connected = this.#connected()
-    const askAll = async (peers: Iterable<PeerId>): Promise<void> => {
-      const stale = [...peers].filter((peer) => {
-        const isOnline = connected.has(peer) || this.#answers.get(peer)?.isOnline === true
-        return this.#isOlder(peer, isOnline ? FRESH_MS.online : FRESH_MS.offline) || (isOnline && !connected.has(peer))
-      })
-      await Promise.all(stale.map(async (peer) => await this.#ask(peer, connected)))
-    }
-    const listed = this.#relations(connected)
-    const askAdvertisers = async (): Promise<void> => {
-      const { p2p, people } = this.#options
-      const excluded = new Set([p2p.self, ...listed.keys(), ...people.contacts.banned])
-      await askAll([...(await this.#findAdverts()).keys()].filter((peer) => !excluded.has(peer)))
-    }
-    await Promise.all([askAll(listed.keys()), this.#options.isPrivate && askAdvertisers()])
+    const listed = [...this.#relations(connected).keys()]
+    const present = listed.filter((peer) => connected.has(peer) || this.#answers.get(peer)?.isOnline === true)
+    const stale = present.filter((peer) => !connected.has(peer) || this.#isOlder(peer, FRESH_MS.online))
+    const asked = stale.map(async (peer) => await this.#ask(peer, true))
+
+    const adverts = isPrivate ? await this.#findAdverts() : new Map<PeerId, ResourceAdvert>()
+    const skipped = new Set([p2p.self, ...present, ...people.contacts.banned])
+    const contactOf = (peer: PeerId): number => known.all.get(peer)?.lastContactAt ?? 0
+    const absent = [...new Set([...listed, ...adverts.keys()])]
+      .filter((peer) => !skipped.has(peer) && this.#isOlder(peer, FRESH_MS.offline))
+      .sort((a, b) => contactOf(b) - contactOf(a))
+    await Promise.all([...asked, ...absent.map(async (peer) => await this.#ask(peer, adverts.has(peer)))])
   }
 
   /** Without this, a machine that goes offline before anybody has looked would have no name and no last contact. */
@@ -135,7 +140,7 @@ export class Machines {
     const due = present.filter((peer) => this.#isOlder(peer, FRESH_MS.unwatched))
     if (due.length === 0) return
     const hasNewcomer = due.some((peer) => known.all.get(peer)?.report === undefined)
-    await Promise.all(due.map(async (peer) => await this.#ask(peer, connected)))
+    await Promise.all(due.map(async (peer) => await this.#ask(peer, true)))
     if (hasNewcomer) await this.#save()
   }
 
@@ -143,15 +148,16 @@ export class Machines {
     return performance.now() - (this.#answers.get(peer)?.atMono ?? -Infinity) > ms
   }
 
-  async #ask(peer: PeerId, connected: ReadonlyMap<PeerId, PeerView>): Promise<void> {
-    const asking = this.#asking.get(peer) ?? this.#request(peer, connected).finally(() => this.#asking.delete(peer))
+  async #ask(peer: PeerId, isLikelyOnline: boolean): Promise<void> {
+    const asking =
+      this.#asking.get(peer) ?? this.#request(peer, isLikelyOnline).finally(() => this.#asking.delete(peer))
     this.#asking.set(peer, asking)
     await asking
   }
 
-  async #request(peer: PeerId, connected: ReadonlyMap<PeerId, PeerView>): Promise<void> {
+  async #request(peer: PeerId, isLikelyOnline: boolean): Promise<void> {
     const { known, now } = this.#options
-    const { isOnline, report } = await this.#requests.ask(peer, connected.has(peer))
+    const { isOnline, report } = await this.#requests.ask(peer, isLikelyOnline)
     if (isOnline) known.note(peer, now(), report ?? (await this.#reportOfOldNode(peer)))
     this.#answers.set(peer, { isOnline, atMono: performance.now() })
   }
@@ -195,28 +201,24 @@ export class Machines {
     return relations
   }
 
-  #view(peer: PeerId, relation: Relation, connected: ReadonlyMap<PeerId, PeerView>): MachineView {
+  #view(peer: PeerId, relation: Relation, isConnected: boolean): MachineView {
     const { known, people, members, version } = this.#options
-    const { lastContactAt, report = { name: '', version: '', units: [], warnings: [] } } = known.all.get(peer) ?? {}
-    const state = this.#stateOf(peer, connected.has(peer))
+    const { lastContactAt, report = NO_REPORT } = known.all.get(peer) ?? {}
+    const answer = this.#answers.get(peer)
+    // A connection outlasts a power cut for a while, so a failed request counts more.
+    const isOnline = isConnected ? answer?.isOnline !== false : answer?.isOnline === true && !this.#asking.has(peer)
+    const isOverdue = isOnline && this.#asking.has(peer) && this.#isOlder(peer, OVERDUE_MS)
     return {
       peer,
       relation,
       ...people.friendWith(peer),
-      state,
+      isOnline,
       ...given({ lastContactAt }),
-      ...(state === 'online' ? report : lastingPart(report)),
+      ...(isOnline && !isOverdue ? report : lastingPart(report)),
+      ...(isOverdue && { notOffered: 'no-answer' }),
       name: report.name || (members.all.get(peer) ?? ''),
       warnings: isOlderVersion(report.version, version) ? [...report.warnings, 'outdated'] : report.warnings
     }
-  }
-
-  /** A connection alone proves nothing: it outlasts a power cut for a while. */
-  #stateOf(peer: PeerId, isConnected: boolean): MachineView['state'] {
-    const answer = this.#answers.get(peer)
-    if (answer?.isOnline === false) return 'offline'
-    const isInDoubt = this.#asking.has(peer) && (!isConnected || this.#isOlder(peer, FRESH_MS.offline))
-    return answer === undefined || isInDoubt ? 'checking' : 'online'
   }
 
   /** The list is worth no trouble if the disk is full. */

@@ -9,8 +9,8 @@ import { type Report, ReportSchema } from '../machine-schema.ts'
 
 const ANSWER_MS = 8_000
 const MAX_REPORT_CHARS = 512 * 1024
-/** More dials at once would delay those of jobs. */
-const MAX_DIALS = 8
+/** A dial to an offline machine lasts until its timeout. More of them at once would delay the dials of jobs. */
+const MAX_DIALS = 4
 /** A machine that answers with one of these is online. Releases up to 0.5.0 refuse. */
 const ANSWER_CODES: readonly string[] = [
   TransferErrorCode.refused,
@@ -35,8 +35,8 @@ export class ReportRequests {
     this.#closing = closing
   }
 
-  async ask(peer: PeerId, isConnected: boolean): Promise<Answer> {
-    if (isConnected) return await this.#request(peer)
+  async ask(peer: PeerId, isLikelyOnline: boolean): Promise<Answer> {
+    if (isLikelyOnline) return await this.#request(peer)
     const queue = this.#dials[this.#dialled++ % MAX_DIALS] as Queue
     return await queue.run(async () => await this.#request(peer))
   }

@@ -2,22 +2,21 @@
 import type { JSX } from 'preact'
 import type { MachineDetails, MachineView } from '../../../jobs/machine-schema.ts'
 import * as text from '../../format/machines.ts'
-import { plain } from '../../format/text.ts'
 import type { Failure } from '../api.tsx'
 import { Confirm } from '../parts/controls.tsx'
 import { Card, Empty, Facts, Failed, OnlyHere, Table, Theirs } from '../parts/layout.tsx'
 
 export function MachineState({ machine }: { machine: MachineView }): JSX.Element {
-  return <span class={`state ${text.lookOf(machine)}`}>{text.stateText(machine)}</span>
+  return <span class={`state unbroken ${text.lookOf(machine)}`}>{text.stateText(machine)}</span>
 }
 
 export function MachinePage({ machine, failure }: { machine: MachineView; failure: Failure | undefined }): JSX.Element {
-  const { peer, details, relation, state } = machine
+  const { peer, details, relation, isOnline } = machine
   const name = text.machineName(machine)
   const facts = {
     Owner: text.ownerText(machine),
     'Last contact': text.contactText(machine, Date.now()),
-    Version: plain(machine.version),
+    Version: text.peerText(machine.version),
     GPUs: text.unitsText(machine),
     'In use': text.useText(machine),
     'Your price per hour': text.yourPriceText(machine),
@@ -36,7 +35,7 @@ export function MachinePage({ machine, failure }: { machine: MachineView; failur
             <MachineState machine={machine} /> <a href="#/machines">All machines</a>
           </p>
         </div>
-        {relation === 'member' && state === 'offline' && (
+        {relation === 'member' && !isOnline && (
           <OnlyHere>
             <div class="actions">
               <Confirm button="Forget" title="Forget this machine?" request={['DELETE', `machines/${peer}`]}>
@@ -51,7 +50,7 @@ export function MachinePage({ machine, failure }: { machine: MachineView; failur
         <Facts of={Object.fromEntries(known.map(([label, fact]) => [label, <Theirs>{fact}</Theirs>]))} />
       </Card>
       {details !== undefined && <Details details={details} />}
-      {details === undefined && state === 'online' && <p class="muted">{text.noDetailsText(machine)}</p>}
+      {details === undefined && isOnline && <p class="muted">{text.noDetailsText(machine)}</p>}
     </>
   )
 }
@@ -62,7 +61,7 @@ function Details({ details }: { details: MachineDetails }): JSX.Element {
     <>
       {[...(notOffered === undefined ? [] : [`Not offered: ${notOffered}`]), ...warnings].map((warning) => (
         <p class="notice warn">
-          <Theirs>{plain(warning)}</Theirs>
+          <Theirs>{text.peerText(warning)}</Theirs>
         </p>
       ))}
       <Card title="Jobs on it" about={text.earningsText(details)}>
@@ -71,8 +70,8 @@ function Details({ details }: { details: MachineDetails }): JSX.Element {
           label="Jobs on it"
           heads={['Job', 'Requester', 'Units']}
           rows={jobs.map(({ name, requester, units }) => [
-            <Theirs>{plain(name)}</Theirs>,
-            <Theirs>{plain(requester)}</Theirs>,
+            <Theirs>{text.peerText(name)}</Theirs>,
+            <Theirs>{text.peerText(requester)}</Theirs>,
             units
           ])}
         />

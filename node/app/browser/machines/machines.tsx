@@ -3,7 +3,6 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { MachineView } from '../../../jobs/machine-schema.ts'
 import * as text from '../../format/machines.ts'
-import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { Field } from '../parts/controls.tsx'
@@ -42,13 +41,13 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
   const nowAt = Date.now()
   const shown = machines
     .filter((machine) => searchedText(machine).includes(search.trim().toLowerCase()))
-    .toSorted((a, b) => Number(text.needsAttention(b)) - Number(text.needsAttention(a)))
+    .toSorted((a, b) => rank(a) - rank(b))
   return (
     <Card title="Yours, your friends' and your network's">
       {(machines.length >= SEARCH_FROM || search !== '') && <Field label="Search" onInput={setSearch} />}
       <Table
         label="Machines"
-        heads={['Machine', 'State', 'Warnings', 'Last contact', 'Version', 'GPUs', 'In use', 'Your price per hour']}
+        heads={['Machine', 'State', 'Warnings', 'Last contact', 'Version', 'GPUs', 'In use', 'Your price/h']}
         rows={shown.map((machine) => [
           <>
             <a href={`#/machines/${machine.peer}`}>
@@ -59,9 +58,11 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
             </span>
           </>,
           <MachineState machine={machine} />,
-          text.warningTexts(machine).join(', ') || '–',
+          machine.warnings.length === 0
+            ? '–'
+            : text.warningTexts(machine).map((warning) => <div class="unbroken">{warning}</div>),
           <span class="unbroken">{text.contactText(machine, nowAt)}</span>,
-          <Theirs>{plain(machine.version) || '–'}</Theirs>,
+          <Theirs>{text.peerText(machine.version) || '–'}</Theirs>,
           <Theirs>{text.unitsText(machine) || '–'}</Theirs>,
           <span class="unbroken">{text.useText(machine) || '–'}</span>,
           text.yourPriceText(machine) || '–'
@@ -71,6 +72,12 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
       {machines.length < 2 && <Empty>No other machines yet. Invite a friend on the home page.</Empty>}
     </Card>
   )
+}
+
+/** Many offline machines must not bury one that is online and has a problem. */
+function rank(machine: MachineView): number {
+  if (!machine.isOnline) return 1
+  return text.needsAttention(machine) ? 0 : 2
 }
 
 function searchedText(machine: MachineView): string {
