@@ -38,7 +38,7 @@ export function shortfallOf(model: SplitModel, bids: readonly ReceivedBid[], isT
 function obstacle(model: SplitModel, bids: readonly ReceivedBid[]): string {
   if (chooseSplit(model, bids) !== undefined) return 'they cannot connect to each other, or share no Python version'
   const who = model.firstHasData ? 'one of them must store all' : 'each must store its share'
-  return `${who} of its ${gb(model.modelBytes / 1024 / 1024)} GB: free disk space there, or raise --blob-cache-mib`
+  return `${who} of its ${gb(model.modelBytes / 1024 / 1024)} GB: free disk space there, or raise --blob-cache`
 }
 
 function scaled(model: SplitModel, totalMib: number): SplitModel {

@@ -17,14 +17,14 @@ test('each sandbox names the limits that it cannot enforce, if the owner has set
   const full = { isolation: FULL_ISOLATION, limitsCpu: true }
   t.is(flags(ONLINE, full), '')
   t.is(flags(ALL, { ...full, limitsCpu: false }), '--cpus')
-  t.is(flags(ALL, { ...full, disks: { unwatched: ['/home'] } }), '--leave-free-gib')
-  t.is(flags(ALL, { isolation: USERNS }), '--cpus --memory-mib')
-  const shared = '--monthly-traffic-gib --cpus --memory-mib'
+  t.is(flags(ALL, { ...full, disks: { unwatched: ['/home'] } }), '--leave-free')
+  t.is(flags(ALL, { isolation: USERNS }), '--cpus --memory')
+  const shared = '--monthly-traffic --cpus --memory'
   t.is(flags(ONLINE, { isolation: USERNS }), shared)
   t.is(flags(ALL, { isolation: { ...USERNS, hasOwnNetwork: false } }), shared)
   t.is(flags(ALL, { isolation: PROCESS }), shared)
   const bare = { isolation: { ...PROCESS, hidesFiles: false } }
-  t.is(flags(ALL, bare), `${shared} --gpu-ids --leave-free-gib`)
+  t.is(flags(ALL, bare), `${shared} --gpu-ids --leave-free`)
   t.is(flags(NONE, bare), '')
   t.regex(
     limitWarnings(NONE, { ...bare, disks: { unwatched: ['/var/tmp'] } }).join(),

@@ -21,7 +21,7 @@ export function limitWarnings(config: OwnerLimits, { isolation, limitsCpu, disks
     (!hasOwnNetwork || (hasUnfilteredEgress(sandbox) && config.egress === 'internet'))
   )
     warnings.push(
-      '--monthly-traffic-gib does not count what jobs exchange with the internet or the local network: that needs the full sandbox'
+      '--monthly-traffic does not count what jobs exchange with the internet or the local network: that needs the full sandbox'
     )
   if (config.cpus !== undefined && limitsCpu !== true)
     warnings.push(
@@ -29,7 +29,7 @@ export function limitWarnings(config: OwnerLimits, { isolation, limitsCpu, disks
     )
   if (config.memoryMib !== undefined && !limitsMemory)
     warnings.push(
-      '--memory-mib is polled, so a job can exceed it before it is stopped: a hard limit needs the full sandbox'
+      '--memory is polled, so a job can exceed it before it is stopped: a hard limit needs the full sandbox'
     )
   if (config.gpuIds !== undefined && !hidesFiles)
     warnings.push(
@@ -37,13 +37,13 @@ export function limitWarnings(config: OwnerLimits, { isolation, limitsCpu, disks
     )
   if (config.leaveFreeGib > 0 && !hidesFiles)
     warnings.push(
-      '--leave-free-gib does not hold on other disks that a job chooses to write to: hiding them needs Landlock (Linux 5.13)'
+      '--leave-free does not hold on other disks that a job chooses to write to: hiding them needs Landlock (Linux 5.13)'
     )
   for (const dir of disks?.unwatched ?? [])
     warnings.push(
       config.leaveFreeGib > 0
-        ? `--leave-free-gib does not hold for ${dir}, where jobs can use space: its disk had no room beyond that reserve when the node started`
-        : `--leave-free-gib is not set, and ${dir} is too small for the default reserve, so jobs can fill it: set TMPDIR to a short path on a larger disk, such as /scratch`
+        ? `--leave-free does not hold for ${dir}, where jobs can use space: its disk had no room beyond that reserve when the node started`
+        : `--leave-free is not set, and ${dir} is too small for the default reserve, so jobs can fill it: set TMPDIR to a short path on a larger disk, such as /scratch`
     )
   return warnings
 }

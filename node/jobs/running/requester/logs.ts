@@ -55,7 +55,7 @@ function oldLog({ view: { job, output }, record }: FoundJob, files: Pick<JobFile
   const copy = record?.logName === undefined ? '' : `; it was also written to ${join(output, record.logName)}`
   throw new NodeError(
     NodeErrorCode.logGone,
-    `the log of job ${job} was deleted to make room for newer logs${copy}. Raise --history-logs-mib to keep more logs`
+    `the log of job ${job} was deleted to make room for newer logs${copy}. Raise --history-logs to keep more logs`
   )
 }
 

@@ -101,7 +101,7 @@ async function unpackElsewhere(
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
           return {}
         }
-        const leftBehind = [row.leftBehind ?? [], (kept.leftOut ?? []).map((note) => `the metadata of ${note}`)]
+        const leftBehind = [(kept.leftOut ?? []).map((note) => `the metadata of ${note}`), row.leftBehind ?? []]
           .flat()
           .join('; ')
         return await fillFresh(...place, fetch).then(
