@@ -13,7 +13,7 @@ const NOT_OFFERED = new Map<string, string>(
     draining: 'draining',
     price: 'invalid price',
     'disk-full': 'disk full',
-    'disk-unwritable': 'disk full or read-only',
+    'disk-read-only': 'disk read-only',
     'no-runtime': 'cannot run jobs',
     paused: 'paused',
     hours: 'outside its hours',
@@ -31,7 +31,7 @@ const FAULTS: ReadonlySet<string> = new Set<NotOfferedCode>([
   'restored',
   'price',
   'disk-full',
-  'disk-unwritable',
+  'disk-read-only',
   'no-runtime',
   'traffic'
 ])

@@ -10,6 +10,7 @@ const FULL_FILES = 16
 export interface DiskProblem {
   problem: string
   fix: string
+  isReadOnly?: true
 }
 
 /** Undefined unless the disk of this folder is read-only or full. The folder need not exist yet. */
@@ -32,6 +33,7 @@ export function diskProblem(dir: string): DiskProblem | undefined {
       const { code } = error as NodeJS.ErrnoException
       if (code === 'EROFS')
         return {
+          isReadOnly: true,
           problem: `the disk of ${dir} is read-only`,
           fix: `look for disk errors (sudo dmesg | tail) and mount it for writing, ${other}`
         }

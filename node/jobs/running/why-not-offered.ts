@@ -14,7 +14,7 @@ export type NotOfferedCode =
   | 'restored'
   | 'draining'
   | 'price'
-  | 'disk-unwritable'
+  | 'disk-read-only'
   | 'disk-full'
   | 'no-runtime'
   | 'paused'
@@ -66,7 +66,8 @@ export function whyNotOffered(
   if (unchargeable !== undefined)
     return { code: 'price', reason: `${unchargeable}; remove the price with: swarm provider set --price 0` }
   const disk = diskProblem(config.dataDir)
-  if (disk !== undefined) return { code: 'disk-unwritable', reason: `${disk.problem}; ${disk.fix}` }
+  if (disk !== undefined)
+    return { code: disk.isReadOnly ? 'disk-read-only' : 'disk-full', reason: `${disk.problem}; ${disk.fix}` }
   if (runtimeMissing !== '') return { code: 'no-runtime', reason: runtimeMissing }
   const nowAt = clock.wallMs()
   const closed = times.closed(nowAt)

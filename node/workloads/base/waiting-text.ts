@@ -22,7 +22,8 @@ export function waitingText({ needs }: ProgramJob, job: JobView | undefined, job
     needs.gpus === undefined && needs.packed !== true
       ? '; set --memory to share a machine that has the full sandbox'
       : ''
-  return `needs ${providers} with ${freeText(needs)}${crowdText(job.funnel, jobs())}${hint}`
+  const place = job.waiting?.queue === undefined ? '' : `; ${job.waiting.why}`
+  return `needs ${providers} with ${freeText(needs)}${crowdText(job.funnel, jobs())}${place}${hint}`
 }
 
 function freeText({ gpus, packed, cpus, memoryMib }: ProgramJob['needs']): string {

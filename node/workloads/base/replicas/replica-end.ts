@@ -1,5 +1,6 @@
 /** Explains why a replica ended. */
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
+import { mismatchWords, refusalLabel } from '../../../../protocol/market/refusal-words.ts'
 import { obstacleText, priceDetail } from '../../../core/text/price-detail.ts'
 import { endDetail, namedEndDetail } from '../../../jobs/job-end.ts'
 import type { ReplicaEnd } from './replica.ts'
@@ -30,8 +31,10 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
       : endDetail(outcome)
   const kinds = refusals.map(({ code, count, example, limitUnit }) => {
     const detail =
-      code === RefusalCode.price ? (obstacleText({ example, limitUnit }) ?? priceDetail(example, limitUnit)) : example
-    return `${count} × ${code}${detail === '' ? '' : ` (${detail})`}`
+      code === RefusalCode.price
+        ? (obstacleText({ example, limitUnit }) ?? priceDetail(example, limitUnit))
+        : mismatchWords(example)
+    return `${count} × ${refusalLabel(code)}${detail === '' ? '' : ` (${detail})`}`
   })
   return `no provider accepts it: ${kinds.join(', ')}`
 }
