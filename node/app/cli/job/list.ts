@@ -60,7 +60,10 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
   for (const [why, jobs] of waits)
     if (why !== undefined)
       err.line(`${jobs.length === 1 ? jobs[0]?.job : `each of ${jobs.length} jobs`}: ${plain(why)}`)
-  const example = rows.find(isWorkload)
+  const workloads = rows.filter(isWorkload)
+  // Its jobs are hidden, so nothing else tells why it makes no progress.
+  for (const { name, note } of workloads.filter(isActive)) if (note !== '') err.line(`${plain(name)}: ${oneLine(note)}`)
+  const [example] = workloads
   if (example !== undefined) err.line(err.colors.dim(`the jobs of a ${example.kind}: swarm ps ${plain(example.name)}`))
   if (page.next !== undefined) err.line(err.colors.dim('older jobs: --limit 100, --since 7d or --all'))
 }
