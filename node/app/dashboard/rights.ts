@@ -31,6 +31,10 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/receipts/sum',
   'GET /v1/earnings',
   'GET /v1/limit',
+  'PUT /v1/limit',
+  'GET /v1/statements',
+  'POST /v1/statement/check',
+  'POST /v1/statement/mark',
   'POST /v1/jobs/forecast',
   'POST /v1/uploads',
   'PUT /v1/uploads/:upload/file',
@@ -71,8 +75,8 @@ const PHONE_CHANGES: readonly string[] = [
   'POST /v1/studies/:study/stop',
   'POST /v1/maps/:map/stop'
 ]
-/** The answers have the key with which programs use the services. */
-const SECRET: readonly string[] = ['GET /v1/services', 'GET /v1/services/:service']
+/** Phones may not read these: the key with which programs use the services, and other people's signed receipts. */
+const SECRET: readonly string[] = ['GET /v1/services', 'GET /v1/services/:service', 'GET /v1/statements']
 
 export const PHONE_OPERATIONS: readonly string[] = DASHBOARD_OPERATIONS.filter(
   (name) => PHONE_CHANGES.includes(name) || (name.startsWith('GET ') && !SECRET.includes(name))

@@ -1,7 +1,7 @@
 /** Earnings and balances, for the terminal and the dashboard. */
 import { formatTotal } from '../../core/text/money.ts'
 import type { EarningsMonth } from '../../jobs/bills/earnings.ts'
-import type { Total } from '../../jobs/bills/statement.ts'
+import type { Statement, Total } from '../../jobs/bills/statement.ts'
 import type { ReputationView } from '../../jobs/receipts/reputation-view.ts'
 import { count, hours } from './units.ts'
 
@@ -38,6 +38,12 @@ export function balanceText(name: string, totals: readonly Total[]): string {
         `${netMicro > 0 ? `${name} owes you` : `you owe ${name}`} ${formatTotal(Math.abs(netMicro), currency)}`
     )
   return debts.join('; ') || `you and ${name} owe each other nothing`
+}
+
+/** The id is in the name, so that a later statement never replaces the one that is being paid. */
+export function statementFileName({ name, month, id }: Statement): string {
+  const words = name.match(/[\p{L}\p{M}\p{N}]+/gu) ?? []
+  return `statement-${words.join('-')}-${month}-${id}.json`
 }
 
 export function priorityText({ roomMs = 0, providers = 0 }: Partial<ReputationView> = {}): string {

@@ -67,7 +67,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       z.object({ settings: z.array(ConfigRowSchema) })
     ],
     'GET /v1/limit': ['Get the monthly limit, and the money spent in this month', LimitSchema],
-    'PUT /v1/limit': ['Set and save the monthly limit. With `null`, jobs spend no money', LimitSchema],
+    'PUT /v1/limit': ['Set and save the monthly limit. With `null`, jobs spend no money', LimitSchema.extend({ warning: z.string().optional().describe('why the limit will not survive a restart') })],
     'GET /v1/peers': ['List known and connected peers', PeersSchema],
     'GET /v1/machines': ["List your machines, your friends' and those of your private network", MachinesSchema],
     'DELETE /v1/machines/:peer': ['Remove an offline member from that list until it is seen again', done('forgotten')],

@@ -2,41 +2,42 @@
 import type { JSX } from 'preact'
 import type { Earnings as EarningsView } from '../../../jobs/bills/earnings.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import { balanceText, EARNINGS_HEADS, earningsRows, priorityText, TEST_TOKENS_NOTE } from '../../format/earnings.ts'
+import { EARNINGS_HEADS, earningsRows, priorityText, TEST_TOKENS_NOTE } from '../../format/earnings.ts'
 import { capitalised } from '../../format/text.ts'
-import { shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
-import { Card, Failed, Table, Theirs } from '../parts/layout.tsx'
+import { Statements } from '../bills/statements.tsx'
+import { Card, Failed, Table } from '../parts/layout.tsx'
 
 /** The node reads all of its receipts for this. */
 const EVERY_MS = 600_000
 const MOST_MONTHS = 12
+const REQUESTER_HEADS = ['Month', 'Used', 'Spent', 'You owe']
 
 export function Earnings({ status }: { status: NodeStatus }): JSX.Element | null {
   const { data, failure } = useLive<EarningsView>('earnings', EVERY_MS)
-  const { months = [], unpaid = [], hasTestTokens = false } = data ?? {}
+  const { months = [], hasTestTokens = false } = data ?? {}
   if (failure === undefined && months.length === 0) return null
+  const hasProvided = months.some(
+    ({ providedMs, money }) => providedMs > 0 || money.some(({ claimedMicro }) => claimedMicro > 0)
+  )
+  const title = hasProvided ? 'Earnings' : 'Usage'
+  const heads = hasProvided ? EARNINGS_HEADS : REQUESTER_HEADS
+  const rows = months.slice(-MOST_MONTHS).reverse().flatMap(earningsRows)
   return (
-    <Card title="Earnings" about="by month, in UTC">
-      <Failed failure={failure} />
-      <Table
-        label="Earnings by month"
-        heads={EARNINGS_HEADS}
-        rows={months.slice(-MOST_MONTHS).reverse().flatMap(earningsRows)}
-      />
-      {unpaid.map(({ month, name, totals }) => (
-        <p>
-          {month}: <Theirs>{balanceText(shortPeer(name), totals)}</Theirs>
+    <>
+      {data !== undefined && <Statements earnings={data} self={status.peer} />}
+      <Card title={title} about="by month, in UTC">
+        <Failed failure={failure} />
+        <Table
+          label={`${title} by month`}
+          heads={heads}
+          rows={rows.map((row) => heads.map((head) => row[EARNINGS_HEADS.indexOf(head)]))}
+        />
+        <p class="muted">
+          {hasProvided && `${capitalised(priorityText(status.standing))}. `}
+          {hasTestTokens && `${capitalised(TEST_TOKENS_NOTE)}.`}
         </p>
-      ))}
-      <p class="muted">
-        {capitalised(priorityText(status.standing))}. {hasTestTokens && `${capitalised(TEST_TOKENS_NOTE)}. `}
-        {unpaid.length > 0 && (
-          <>
-            Write a statement with <code>swarm bill NAME --month MONTH</code>
-          </>
-        )}
-      </p>
-    </Card>
+      </Card>
+    </>
   )
 }

@@ -6,14 +6,16 @@ import { Earnings } from './earnings.tsx'
 import { Exchange } from './exchange.tsx'
 import { Guests } from './guests.tsx'
 import { Machine } from './machine.tsx'
-import { Offer } from './offer.tsx'
+import { Offer, onlySubmits } from './offer.tsx'
 import { OwnJobs } from './own-jobs.tsx'
 import { People } from './people.tsx'
+import { RecentJobs } from './recent-jobs.tsx'
 import { Terms } from './terms.tsx'
 import { Pools } from './pools.tsx'
 import { Spending } from './spending.tsx'
 
 export function Home({ status }: { status: NodeStatus }): JSX.Element {
+  const isRequester = onlySubmits(status.provider)
   return (
     <>
       <Offer status={status} />
@@ -26,14 +28,19 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
         </p>
       ))}
       <OwnJobs />
+      {isRequester && <RecentJobs />}
       <Spending />
       <Pools status={status} />
-      <Machine />
-      <Guests status={status} />
-      <div class="columns">
-        <Exchange />
-        <Terms status={status} />
-      </div>
+      {!isRequester && (
+        <>
+          <Machine />
+          <Guests status={status} />
+          <div class="columns">
+            <Exchange />
+            <Terms status={status} />
+          </div>
+        </>
+      )}
       <Earnings status={status} />
       <People />
     </>

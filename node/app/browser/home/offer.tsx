@@ -9,6 +9,17 @@ import { ask } from '../api.tsx'
 import { Ask, Button, Confirm } from '../parts/controls.tsx'
 import { Theirs, OnlyHere } from '../parts/layout.tsx'
 
+/** Whether the machine is not meant to host jobs, or cannot. A provider that is paused or has a full disk is not. */
+export function onlySubmits(provider: ProviderView): boolean {
+  const { settings, leases, draining, closed } = provider
+  if (settings.offering || draining || closed !== undefined || leases.length > 0) return false
+  return isDisabled(provider) || settings.runtimeMissing !== ''
+}
+
+function isDisabled({ notOffered = '' }: ProviderView): boolean {
+  return notOffered.startsWith('offering is disabled')
+}
+
 export function Offer({ status }: { status: NodeStatus }): JSX.Element {
   const { provider, name } = status
   const { title, text, look } = stateOf(provider)
@@ -38,7 +49,12 @@ export function Offer({ status }: { status: NodeStatus }): JSX.Element {
           </>
         ) : (
           <OnlyHere>
-            <Button look="main" onClick={async () => await ask('PATCH', 'provider', { offering: true, save: true })}>
+            {onlySubmits(provider) && (
+              <a class="button main" href="#/run">
+                Start a job
+              </a>
+            )}
+            <Button onClick={async () => await ask('PATCH', 'provider', { offering: true, save: true })}>
               Offer this machine
             </Button>
           </OnlyHere>
@@ -48,11 +64,12 @@ export function Offer({ status }: { status: NodeStatus }): JSX.Element {
   )
 }
 
-function stateOf({ settings, leases, draining, notOffered = '', closed }: ProviderView): {
+function stateOf(provider: ProviderView): {
   title: string
   text: string
   look: string
 } {
+  const { settings, leases, draining, notOffered = '', closed } = provider
   if (draining)
     return leases.length === 0
       ? { title: 'Paused', text: 'No jobs are running, and new jobs are not accepted.', look: 'rest' }
@@ -69,7 +86,10 @@ function stateOf({ settings, leases, draining, notOffered = '', closed }: Provid
       look: 'rest'
     }
   }
-  if (!settings.offering) return { title: 'Not offered', text: notOffered || settings.runtimeMissing, look: 'bad' }
+  if (!settings.offering) {
+    const text = isDisabled(provider) ? 'This machine only submits jobs.' : notOffered || settings.runtimeMissing
+    return { title: 'Not offered', text, look: onlySubmits(provider) ? 'rest' : 'bad' }
+  }
   const price = settings.priceMicroPerGpuHour
   const cost = price === 0 ? 'free of charge' : `${formatAmount(price, settings.currency)} per hour`
   return { title: 'Accepting jobs', text: `${units(settings.units)}, ${cost}.`, look: 'good' }

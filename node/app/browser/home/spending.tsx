@@ -1,32 +1,58 @@
 /** The monthly limit, and what this node has spent of it. */
 import type { JSX } from 'preact'
-import { formatAmount, formatTotal } from '../../../core/text/money.ts'
+import { useState } from 'preact/hooks'
+import type { Money } from '../../../../protocol/payment/money.ts'
+import { formatAmount, formatTotal, parseAmount } from '../../../core/text/money.ts'
 import type { LimitView } from '../../../jobs/limit/monthly-limit.ts'
+import { capitalised } from '../../format/text.ts'
 import { listed } from '../../format/units.ts'
-import { useLive } from '../api.tsx'
-import { Card, Failed, Figure } from '../parts/layout.tsx'
+import { ask, Failure, useLive } from '../api.tsx'
+import { Ask, Field, textIn } from '../parts/controls.tsx'
+import { Card, Failed, Figure, OnlyHere } from '../parts/layout.tsx'
 
 const EVERY_MS = 10_000
 
 export function Spending(): JSX.Element | null {
   const { data, failure } = useLive<LimitView>('limit', EVERY_MS)
-  if (data === undefined || (data.limit === undefined && data.spent.length === 0)) return null
+  const [warning, setWarning] = useState<string>()
+  if (data === undefined) return null
   const { month, limit, spent } = data
   const totals = spent.map(({ micro, currency }) => formatTotal(micro, currency))
+  const amount = limit && formatAmount(limit.micro, limit.currency)
+  const save = async (form: FormData): Promise<void> => {
+    const saved = await ask<{ warning?: string }>('PUT', 'limit', { limit: limitIn(textIn(form, 'limit')) })
+    setWarning(saved.warning)
+  }
   return (
-    <Card title="Spending" about={`in ${month}, UTC`}>
+    <Card
+      title="Spending"
+      about={`in ${month}, UTC`}
+      action={
+        <OnlyHere>
+          <Ask button={limit ? 'Change the limit' : 'Set a limit'} title="Monthly limit" confirm="Save" onConfirm={save}>
+            <Field
+              name="limit"
+              label="Most that your jobs may spend in a month"
+              hint="For example 50 USD. It applies to running jobs too. Leave it empty to spend no money."
+              value={amount ?? ''}
+            />
+          </Ask>
+        </OnlyHere>
+      }
+    >
       <Failed failure={failure} />
+      {warning !== undefined && <p class="notice warn">{capitalised(warning)}.</p>}
       <div class="levels">
         <Figure name="Spent" value={listed(totals) || 'Nothing'} more="by all jobs of this node" />
-        <Figure
-          name="Monthly limit"
-          value={limit === undefined ? 'Off' : formatAmount(limit.micro, limit.currency)}
-          more={limit === undefined ? 'jobs spend no money' : 'jobs stop before it'}
-        />
+        <Figure name="Monthly limit" value={amount ?? 'Off'} more={limit ? 'jobs stop before it' : 'jobs spend no money'} />
       </div>
-      <p class="muted">
-        Change the limit with <code>swarm limit AMOUNT</code>
-      </p>
     </Card>
   )
+}
+
+function limitIn(text: string): Money | null {
+  if (text === '' || text.toLowerCase() === 'off') return null
+  const { micro = 0, currency } = parseAmount(text) ?? {}
+  if (currency !== undefined) return { micro, currency }
+  throw new Failure(400, { message: 'the limit must be an amount with its currency, such as 50 USD', hint: '' })
 }

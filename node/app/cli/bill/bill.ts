@@ -9,7 +9,7 @@ import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { readGivenText } from '../../command/given-file.ts'
 import { connect } from '../../connection/connect.ts'
-import { balanceText } from '../../format/earnings.ts'
+import { balanceText, statementFileName } from '../../format/earnings.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { answer } from '../../http/client.ts'
@@ -56,12 +56,9 @@ async function writeAll(invocation: Invocation<WriteFlags>, query: { month?: str
   output.err.line(files.length === 0 ? MONTHS_HINT : `send each ${SEND_HINT}`)
 }
 
-/** The id is in the name, so that a later statement never replaces the one that is being paid. */
 async function save(statement: Statement): Promise<string | undefined> {
-  const { name, month, id, receipts } = statement
-  if (receipts.length === 0) return undefined
-  const words = name.match(/[\p{L}\p{M}\p{N}]+/gu) ?? []
-  const file = `statement-${words.join('-')}-${month}-${id}.json`
+  if (statement.receipts.length === 0) return undefined
+  const file = statementFileName(statement)
   await replaceFile(file, `${JSON.stringify(statement, null, 2)}\n`, { mode: 0o644 }).catch(
     (cause: NodeJS.ErrnoException) => {
       throw new UsageError(`${file}: cannot be written (${cause.code})`, 'run this in another directory', { cause })

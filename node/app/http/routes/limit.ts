@@ -6,13 +6,17 @@ import { SetLimitSchema } from '../../../jobs/limit/schema.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 
+const OVERRIDDEN = 'the node was started with --monthly-limit or SWARM_MONTHLY_LIMIT; remove that, or a restart restores it'
+
 export function limitRoutes({ node, settings }: ApiContext) {
   return new Hono()
     .get('/', (c) => c.json(node.limit.view()))
     .put('/', accept('json', SetLimitSchema), (c) => {
       const view = node.limit.set(c.req.valid('json').limit ?? undefined)
       const text = view.limit && formatAmount(view.limit.micro, view.limit.currency)
-      for (const row of settings) if (row.key === 'monthlyLimit') row.value = shownValue(row.key, text)
-      return c.json(view)
+      const row = settings.find(({ key }) => key === 'monthlyLimit')
+      if (row !== undefined) row.value = shownValue(row.key, text)
+      const isOverridden = row !== undefined && !['default', 'file'].includes(row.source)
+      return c.json({ ...view, ...(isOverridden && { warning: OVERRIDDEN }) })
     })
 }
