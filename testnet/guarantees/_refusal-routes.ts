@@ -81,6 +81,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
     }
   ],
   'POST /v1/run/service': [{ body: { folder: WORK, name: 'web', job: strangersJob, replicas: 2 }, error: NO_FRIEND }],
+  'POST /v1/run/model': [{ body: { model: 'hf:no-owner' }, error: /use hf:OWNER\/MODEL/ }],
 
   'POST /v1/jobs': [
     {
@@ -118,6 +119,9 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   ],
   'POST /v1/uploads/:upload/run': [
     { param: UPLOAD, body: { command: ['true'], flags: {}, only: 'nobody' }, error: NO_FRIEND }
+  ],
+  'POST /v1/uploads/:upload/finetune': [
+    { param: UPLOAD, body: { model: 'hf:no-owner', file: 'train.py' }, error: /use hf:OWNER\/MODEL/ }
   ],
   'DELETE /v1/uploads/:upload': [{ param: 'other', error: /id of an upload/ }],
   'POST /v1/notebooks': [{ body: { gpus: '1', only: 'nobody' }, error: NO_FRIEND }],
@@ -192,6 +196,8 @@ export const ROUTES_WITHOUT_ROW: Readonly<Record<string, string>> = {
   'POST /v1/jobs/forecast': READS,
   'POST /v1/jobs/:job/variables/match': READS,
   'POST /v1/statement/check': READS,
+  'POST /v1/run/model/quote': READS,
+  'POST /v1/uploads/:upload/finetune/quote': READS,
   'POST /v1/receipts/verify': READS,
   'POST /v1/services/:service/chat': 'it passes a request on to a replica',
   'DELETE /v1/jobs/:job/dashboard': 'it accepts every job ID',

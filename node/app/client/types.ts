@@ -1936,6 +1936,8 @@ export interface Operations {
         micro: number
         currency: string
       }>
+      /** why the limit will not survive a restart */
+      warning?: string | undefined
     }
   }
   /** List known and connected peers */
@@ -2871,6 +2873,206 @@ export interface Operations {
         | undefined
       /** where the command behaves differently than on this machine */
       warnings?: Array<string> | undefined
+    }
+  }
+  /** Start a new service for a `model`, with a few flags of `swarm serve`. It needs no directory */
+  'POST /v1/run/model': {
+    body: {
+      model: string
+      name?: string | undefined
+      gpus?: string | undefined
+      acceptClaimed?: true | undefined
+      only?: string | undefined
+      forget?: true | undefined
+      /** those of an earlier quote, which then are the price ceiling */
+      prices?:
+        | Array<{
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
+      replicas?: string | undefined
+      budget?: string | undefined
+    }
+    answer: WorkloadState & {
+      /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+      prices?:
+        | Array<{
+            /** absent for credits */
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
+      /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+      unitsPerJob?: number | undefined
+      /** whether no higher price is accepted; false if a limit of the user applies instead */
+      isPriceCeiling?: boolean | undefined
+      /** its own cost limit, in millionths of `limitUnit` */
+      maxCostMicro?: number | undefined
+      /** `credits` or the currency of its own limits; it spends nothing else */
+      limitUnit?: string | undefined
+      /** the prices of its fine-tuning jobs, if it can be fine-tuned */
+      fineTuning?:
+        | {
+            /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+            prices?:
+              | Array<{
+                  /** absent for credits */
+                  currency?: string | undefined
+                  lowestMicro: number
+                  highestMicro: number
+                }>
+              | undefined
+            /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+            unitsPerJob?: number | undefined
+            /** whether no higher price is accepted; false if a limit of the user applies instead */
+            isPriceCeiling?: boolean | undefined
+            /** its own cost limit, in millionths of `limitUnit` */
+            maxCostMicro?: number | undefined
+            /** `credits` or the currency of its own limits; it spends nothing else */
+            limitUnit?: string | undefined
+          }
+        | undefined
+      /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */
+      state: 'starting' | 'ready' | 'idle' | 'resting' | 'failed'
+      /** what is wrong or why it is not ready, or empty */
+      note: string
+      /** base URL for all paths of the program */
+      url: string
+      /** the models that it serves through the OpenAI API */
+      models: Array<string>
+      wanted: number
+      generation: number
+      /** set with autoscaling */
+      range?:
+        | {
+            min: number
+            max: number
+          }
+        | undefined
+      /** with autoscaling: why this many replicas are wanted */
+      reason?: string | undefined
+      /** why the last update was rolled back */
+      takenBack?: string | undefined
+      /** the job that failed last, if the service failed or was rolled back */
+      failedJob?: string | undefined
+      /** with a budget: the current and the maximum cost, in millionths of `currency`, or else of a credit */
+      budget?:
+        | {
+            spentMicroPerHour: number
+            mostMicroPerHour: number
+            currency?: string | undefined
+          }
+        | undefined
+      /** when it stops by itself */
+      endsAt?: number | undefined
+      /** an update waits for capacity for an extra replica; `mayPause` lets it start */
+      lacksRoom?: true | undefined
+      replicas: Array<{
+        job: string
+        state: 'placing' | 'waiting' | 'loading' | 'ready' | 'silent' | 'leaving'
+        generation: number
+        /** requests in flight */
+        outstanding: number
+        /** completed requests */
+        answered: number
+        /** names of its providers; empty until it is placed */
+        providers: Array<string>
+        /** the layers of each provider, if its model is split by memory */
+        layers?: Array<number> | undefined
+        tokenRate?:
+          | {
+              /** the expected speed of one request to a split model */
+              tokensPerSecond: number
+              /** round trips between rank 0 and each other member */
+              rttMs: Array<number>
+              /** false if a round trip is assumed */
+              isMeasured: boolean
+            }
+          | undefined
+        /** strangers among providers that must trust each other */
+        strangers?: Array<string> | undefined
+        /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
+        doing?: string | undefined
+        /** when `doing` started */
+        sinceAt?: number | undefined
+        /** time to first byte; absent before the first request */
+        firstByteMs?: number | undefined
+      }>
+      /** batches in progress */
+      batches?:
+        | Array<{
+            batch: string
+            /** name of its API key; absent for local clients */
+            key?: string | undefined
+            /** number of requests */
+            total: number
+            /** how many of them have a result */
+            done: number
+            /** the limit of its key that pauses it; it needs no replica meanwhile */
+            waits?: string | undefined
+          }>
+        | undefined
+      /** request metrics since this node started, by model, key and replica; absent in lists and waits */
+      figures?:
+        | Array<{
+            model: string
+            /** name of the API key; absent for local clients */
+            key?: string | undefined
+            /** its job; absent while requests wait for a replica */
+            replica?: string | undefined
+            requests: number
+            running: number
+            waiting: number
+            promptTokens: number
+            completionTokens: number
+            /** mean time to the first token of a stream */
+            firstTokenMs?: number | undefined
+            /** mean rate of one response after its first token */
+            tokensPerSecond?: number | undefined
+            /** mean time to the end of a response */
+            durationMs?: number | undefined
+          }>
+        | undefined
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
+  }
+  /** Check such a request and get its price, without starting it */
+  'POST /v1/run/model/quote': {
+    body: {
+      model: string
+      name?: string | undefined
+      gpus?: string | undefined
+      acceptClaimed?: true | undefined
+      only?: string | undefined
+      forget?: true | undefined
+      /** those of an earlier quote, which then are the price ceiling */
+      prices?:
+        | Array<{
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
+      replicas?: string | undefined
+      budget?: string | undefined
+    }
+    answer: {
+      /** what would be started */
+      summary: string
+      /** what the providers that fit ask per unit and hour; empty if none answered */
+      prices: Array<{
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+      unitsPerJob?: number | undefined
+      isPriceCeiling?: boolean | undefined
+      maxCostMicro?: number | undefined
+      warnings: Array<string>
     }
   }
   /** List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the next page, pass the response's `next` as `?before=` */
@@ -3986,7 +4188,7 @@ export interface Operations {
       added: boolean
     }
   }
-  /** Run `command` in the uploaded directory with `swarm run` `flags`, and discard the upload */
+  /** Run `command` in the uploaded directory with `swarm run` `flags`, and discard the upload unless `keep` is set */
   'POST /v1/uploads/:upload/run': {
     params: { upload: string }
     body: {
@@ -4013,6 +4215,8 @@ export interface Operations {
             >
           >
         | undefined
+      /** keep the files, so that the job can run again */
+      keep?: boolean | undefined
       only?: string | undefined
       forget?: boolean | undefined
     }
@@ -4020,6 +4224,71 @@ export interface Operations {
       output: string
       /** where the command behaves differently than on this machine */
       warnings?: Array<string> | undefined
+    }
+  }
+  /** Fine-tune a `model` on the uploaded `file` as `swarm finetune` does, and discard the upload */
+  'POST /v1/uploads/:upload/finetune': {
+    params: { upload: string }
+    body: {
+      model: string
+      name?: string | undefined
+      gpus?: string | undefined
+      acceptClaimed?: true | undefined
+      only?: string | undefined
+      forget?: true | undefined
+      /** those of an earlier quote, which then are the price ceiling */
+      prices?:
+        | Array<{
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
+      file: string
+      epochs?: string | undefined
+      maxCost?: string | undefined
+    }
+    answer: SubmittedJob & {
+      output: string
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
+  }
+  /** Check the examples and get the price, without training */
+  'POST /v1/uploads/:upload/finetune/quote': {
+    params: { upload: string }
+    body: {
+      model: string
+      name?: string | undefined
+      gpus?: string | undefined
+      acceptClaimed?: true | undefined
+      only?: string | undefined
+      forget?: true | undefined
+      /** those of an earlier quote, which then are the price ceiling */
+      prices?:
+        | Array<{
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
+      file: string
+      epochs?: string | undefined
+      maxCost?: string | undefined
+    }
+    answer: {
+      /** what would be started */
+      summary: string
+      /** what the providers that fit ask per unit and hour; empty if none answered */
+      prices: Array<{
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+      unitsPerJob?: number | undefined
+      isPriceCeiling?: boolean | undefined
+      maxCostMicro?: number | undefined
+      warnings: Array<string>
     }
   }
   /** Discard an upload */

@@ -4,7 +4,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { Queue } from '../../core/turns.ts'
 import { readDashboardFiles } from './files.ts'
 import type { NodeDashboardListener, NodeDashboardOptions } from './listener.ts'
-import { mayLook, mayUse } from './rights.ts'
+import { answerPhone, mayLook, mayUse } from './rights.ts'
 import { certificateFor } from './certificate.ts'
 
 /** Where another machine opens the page. */
@@ -69,7 +69,8 @@ export class NodeDashboard {
     const body = Buffer.from(String(html.body).replace('<html', '<html data-only-looks'))
     const shown = new Map(files).set('index.html', { type: html.type, body })
     const network = { host, ...tls }
-    const listener = await open({ files: shown, api: this.#api, mayUse: mayLook, network })
+    const api: Api = async (request) => await answerPhone(this.#api, request)
+    const listener = await open({ files: shown, api, mayUse: mayLook, network })
     return { host, listener, fingerprint }
   }
 

@@ -2,6 +2,7 @@
  * What the page may ask of the API: what it shows and the buttons on it. The API can do more, such as packing any folder of this
  * machine, and whoever gets hold of the cookie must not have that.
  */
+import type { ServiceList } from '../../workloads/serving/services.ts'
 
 /** Operations as `http/operations.ts` names them. */
 export const DASHBOARD_OPERATIONS: readonly string[] = [
@@ -39,6 +40,10 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'POST /v1/uploads',
   'PUT /v1/uploads/:upload/file',
   'POST /v1/uploads/:upload/run',
+  'POST /v1/uploads/:upload/finetune',
+  'POST /v1/uploads/:upload/finetune/quote',
+  'POST /v1/run/model',
+  'POST /v1/run/model/quote',
   'POST /v1/notebooks',
   'POST /v1/jobs/:job/notebook',
   'POST /v1/providers/search',
@@ -73,10 +78,11 @@ const PHONE_CHANGES: readonly string[] = [
   'POST /v1/providers/search',
   'POST /v1/jobs/:job/stop',
   'POST /v1/studies/:study/stop',
-  'POST /v1/maps/:map/stop'
+  'POST /v1/maps/:map/stop',
+  'DELETE /v1/services/:service'
 ]
-/** Phones may not read these: the key with which programs use the services, and other people's signed receipts. */
-const SECRET: readonly string[] = ['GET /v1/services', 'GET /v1/services/:service', 'GET /v1/statements']
+/** The answer has other people's signed receipts. */
+const SECRET: readonly string[] = ['GET /v1/statements']
 
 export const PHONE_OPERATIONS: readonly string[] = DASHBOARD_OPERATIONS.filter(
   (name) => PHONE_CHANGES.includes(name) || (name.startsWith('GET ') && !SECRET.includes(name))
@@ -86,6 +92,16 @@ export const PHONE_OPERATIONS: readonly string[] = DASHBOARD_OPERATIONS.filter(
 export const mayUse = checkOf(DASHBOARD_OPERATIONS)
 /** The same for other machines. */
 export const mayLook = checkOf(PHONE_OPERATIONS)
+
+/** Answers phones. Of the list of services they get nothing with which a program could use one. */
+export async function answerPhone(api: (request: Request) => Promise<Response>, request: Request): Promise<Response> {
+  const response = await api(request)
+  if (!response.ok || !isServiceList(request.method, new URL(request.url).pathname)) return response
+  const { services, joined } = (await response.json()) as ServiceList
+  return Response.json({ address: '', key: '', services, joined } satisfies ServiceList)
+}
+
+const isServiceList = checkOf(['GET /v1/services'])
 
 function checkOf(operations: readonly string[]): (method: string, path: string) => boolean {
   const patterns = operations.map((name) => new RegExp(`^${name.replace(/:\w+/g, '[^/]+')}$`))

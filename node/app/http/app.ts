@@ -15,6 +15,7 @@ import { billRoutes, MAX_STATEMENT_BYTES } from './routes/bills.ts'
 import { dataRoutes } from './routes/data.ts'
 import { jobFileRoutes } from './routes/job-files.ts'
 import { jobRoutes } from './routes/jobs.ts'
+import { modelRoutes } from './routes/models.ts'
 import { nodeRoutes } from './routes/node.ts'
 import { volumeRoutes } from './routes/volumes.ts'
 import { peopleRoutes } from './routes/people.ts'
@@ -74,6 +75,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1/audit', auditRoutes(context))
     .route('/v1/data', dataRoutes(context))
     .route('/v1', uploadRoutes(context))
+    .route('/v1', modelRoutes(context))
   // Few nodes are ever asked, and the table of all operations takes memory.
   app.get('/openapi.json', async (c) => c.json((await import('./openapi.ts')).openApi(version, app.routes)))
   app.notFound((c) => {

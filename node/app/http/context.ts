@@ -23,7 +23,7 @@ export interface ApiContext {
   explain: (view: JobView, self: string) => Promise<string[]>
   modelHub?: Config['modelHub']
   hold?: Pick<WorkloadHold, 'check'>
-  uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'remove'>
+  uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'keep' | 'remove'>
   studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   steps: Pick<Steps, 'needsResult' | 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>

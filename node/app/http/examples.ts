@@ -123,6 +123,9 @@ export interface Example {
   answer?: unknown
 }
 
+const SERVED = { model: 'hf:Qwen/Qwen3-0.6B', gpus: '1' }
+const TRAINED = { ...SERVED, file: 'examples.jsonl', only: 'friends' }
+
 /** By the names of operations. */
 export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/data/buckets/login': { body: { urls: ['s3://lab/corpus'], endpoint: '', region: 'us-east-1' } },
@@ -151,6 +154,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'POST /v1/run/service': {
     body: { folder: FOLDER, model: 'hf:Qwen/Qwen3-0.6B', job: { gpus: '24GB..' }, replicas: 2 }
   },
+  'POST /v1/run/model': { body: SERVED },
+  'POST /v1/run/model/quote': { body: SERVED },
+  'POST /v1/uploads/:upload/finetune': { body: TRAINED },
+  'POST /v1/uploads/:upload/finetune/quote': { body: TRAINED },
   'GET /v1/jobs': { query: { state: 'active', limit: '20' } },
   'GET /v1/jobs/:job/logs': { query: { follow: 'true' }, answer: 'epoch 1: loss 0.12\n' },
   'GET /v1/jobs/:job/wait': { query: { until: 'ended' } },

@@ -38,7 +38,7 @@ export async function submitJob(
   const more = [...notes, ...(await leftOutOf(node, asked))]
   const warnings = await imageWarnings([asked])
   // Its user is there to see the prices that its first search finds.
-  const job = { ...asked, prices: [] }
+  const job = { ...asked, prices: asked.prices ?? [] }
   const submit = async (output: string) => ({ ...(await node.submit({ ...job, output }, signal)), output })
   const made = await (reserveOutput === true && !asked.dryRun
     ? withOwnFolder(asked.output, submit)

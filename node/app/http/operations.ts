@@ -8,6 +8,7 @@ import * as people from '../schema/people.ts'
 import { VolumesSchema } from '../../jobs/volumes/schema.ts'
 import { RepeatedSchema, RunningSchema, WARNINGS } from '../schema/run.ts'
 import { JobsSchema } from '../schema/job-list.ts'
+import { QuoteSchema } from '../schema/models.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
 import { TrustSchema } from '../../jobs/trust/schema.ts'
@@ -67,7 +68,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       z.object({ settings: z.array(ConfigRowSchema) })
     ],
     'GET /v1/limit': ['Get the monthly limit, and the money spent in this month', LimitSchema],
-    'PUT /v1/limit': ['Set and save the monthly limit. With `null`, jobs spend no money', LimitSchema.extend({ warning: z.string().optional().describe('why the limit will not survive a restart') })],
+    'PUT /v1/limit': [
+      'Set and save the monthly limit. With `null`, jobs spend no money',
+      LimitSchema.extend({ warning: z.string().optional().describe('why the limit will not survive a restart') })
+    ],
     'GET /v1/peers': ['List known and connected peers', PeersSchema],
     'GET /v1/machines': ["List your machines, your friends' and those of your private network", MachinesSchema],
     'DELETE /v1/machines/:peer': ['Remove an offline member from that list until it is seen again', done('forgotten')],
@@ -207,7 +211,13 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Serve a `model` by name, or a program, from the fields of a [service file](services.md#service-files)',
       ServiceSchema.extend(WARNINGS),
       201
-    ]
+    ],
+    'POST /v1/run/model': [
+      'Start a new service for a `model`, with a few flags of `swarm serve`. It needs no directory',
+      ServiceSchema.extend(WARNINGS),
+      201
+    ],
+    'POST /v1/run/model/quote': ['Check such a request and get its price, without starting it', QuoteSchema]
   },
   Jobs: {
     'GET /v1/jobs': [
@@ -316,10 +326,16 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       201
     ],
     'POST /v1/uploads/:upload/run': [
-      'Run `command` in the uploaded directory with `swarm run` `flags`, and discard the upload',
+      'Run `command` in the uploaded directory with `swarm run` `flags`, and discard the upload unless `keep` is set',
       RunningSchema,
       201
     ],
+    'POST /v1/uploads/:upload/finetune': [
+      'Fine-tune a `model` on the uploaded `file` as `swarm finetune` does, and discard the upload',
+      RunningSchema,
+      201
+    ],
+    'POST /v1/uploads/:upload/finetune/quote': ['Check the examples and get the price, without training', QuoteSchema],
     'DELETE /v1/uploads/:upload': ['Discard an upload', done('removed')],
     'POST /v1/notebooks': ['Start JupyterLab on a provider, optionally with `gpus`', RunningSchema, 201],
     'GET /v1/data': ['List named datasets and the size of the cache', DataListSchema],

@@ -1,8 +1,10 @@
 /** Repeats an earlier job for every interface, and lists what differs from it. */
+import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isDevSession } from '../../../protocol/fit/features.ts'
 import { isBelow } from '../../files/data/library.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
+import { isUploadFolder } from '../../files/uploads.ts'
 import type { EarlierSubmission } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { NOTEBOOK_TOKEN } from '../../jobs/running/requester/notebook.ts'
@@ -29,6 +31,7 @@ export interface Repeat {
 /** The caller's flags take precedence over the earlier ones. @throws UsageError */
 export async function repeatOf(stored: EarlierSubmission, caller: Caller): Promise<Repeat> {
   refuseOtherKinds(stored)
+  refuseLostUpload(stored, caller)
   const earlier = earlierWithoutUnset(stored, caller.typed)
   const { job, jobFile } = earlier
   const { flags, hasLostWebhook } = flagsAgain(earlier)
@@ -91,6 +94,15 @@ function refuseOtherKinds(earlier: EarlierSubmission): void {
       `${job} is a fine-tuning, whose memory is estimated for each run`,
       `repeat its \`swarm finetune\` command, or continue it if it was stopped: swarm finetune --resume ${job}`
     )
+}
+
+function refuseLostUpload({ job, flags }: EarlierSubmission, { typed }: Caller): void {
+  const { workingDir = '' } = flags as RunFlags
+  if (typed.workingDir !== undefined || !isUploadFolder(workingDir) || existsSync(workingDir)) return
+  throw new UsageError(
+    `the uploaded files of ${job} were removed to make room for newer ones`,
+    "upload them again in the dashboard's Run view"
+  )
 }
 
 /** The paths that the earlier job did not upload. They stay out even if new flags no longer name them. */

@@ -13,7 +13,7 @@ import { UsageError } from '../command/errors.ts'
 import { type Described, describeJob, describeWorkload, type JobRequest, workingDirOf } from './describe.ts'
 import { jobParts } from './job-file.ts'
 import { keepOutOfArchives, type OnRefused } from '../../files/ignored-results.ts'
-import { outputFolder } from './job/result-folder.ts'
+import { homeResults, outputFolder } from './job/result-folder.ts'
 import type { RunFlags, Submission } from './job/submission.ts'
 import { describeMap } from './map.ts'
 import { type StudyBody, studyBody } from './study/study-file.ts'
@@ -85,12 +85,16 @@ export async function requestedStudy(
 export async function uploadedJob(
   dir: string,
   change: FieldChange,
-  request: Pick<JobRequest, 'command' | 'env' | 'variables'>
+  { isKept, ...request }: Pick<JobRequest, 'command' | 'env' | 'variables'> & { isKept?: boolean }
 ): Promise<Described<Submission>> {
   const fields = changedFields({}, { ...change, workingDir: dir })
   const described = await describeJob({ ...request, fields, directory: homedir() })
-  const output = join(homedir(), 'swarm-results', basename(described.body.output))
-  return { ...described, body: { ...withoutRecipe(described.body), output, reserveOutput: true } }
+  return { ...described, body: withResultsAtHome(isKept === true ? described.body : withoutRecipe(described.body)) }
+}
+
+/** For jobs from a browser, which has no current directory. */
+export function withResultsAtHome(job: Submission): Submission {
+  return { ...job, output: join(homeResults(), basename(job.output)), reserveOutput: true }
 }
 
 /** A job cannot run again once its temporary folders are gone. */

@@ -86,7 +86,9 @@ export function StatementCard(props: { opened: Opened; self: string; onClose: ()
             <Lines title="Billed receipts" of={receipts} {...lines} />
             {/* Of a file, only the billed receipts are verified. */}
             {checked === undefined && <Lines title="Disputed, not billed" of={disputed} {...lines} />}
-            {checked === undefined && <Lines title="Signed only by the provider, not billed" of={unsigned} {...lines} />}
+            {checked === undefined && (
+              <Lines title="Signed only by the provider, not billed" of={unsigned} {...lines} />
+            )}
           </>
         )}
       </Card>

@@ -20,16 +20,16 @@ export function Earnings({ status }: { status: NodeStatus }): JSX.Element | null
   const hasProvided = months.some(
     ({ providedMs, money }) => providedMs > 0 || money.some(({ claimedMicro }) => claimedMicro > 0)
   )
-  const title = hasProvided ? 'Earnings' : 'Usage'
+  const title = hasProvided ? 'Earnings' : 'Usage by month'
   const heads = hasProvided ? EARNINGS_HEADS : REQUESTER_HEADS
   const rows = months.slice(-MOST_MONTHS).reverse().flatMap(earningsRows)
   return (
     <>
       {data !== undefined && <Statements earnings={data} self={status.peer} />}
-      <Card title={title} about="by month, in UTC">
+      <Card title={title} about={hasProvided ? 'by month, in UTC' : 'in UTC'}>
         <Failed failure={failure} />
         <Table
-          label={`${title} by month`}
+          label={hasProvided ? 'Earnings by month' : title}
           heads={heads}
           rows={rows.map((row) => heads.map((head) => row[EARNINGS_HEADS.indexOf(head)]))}
         />

@@ -29,7 +29,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
       ))}
       <OwnJobs />
       {isRequester && <RecentJobs />}
-      <Spending />
+      {isRequester && <Spending />}
       <Pools status={status} />
       {!isRequester && (
         <>
@@ -39,6 +39,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
             <Exchange />
             <Terms status={status} />
           </div>
+          <Spending />
         </>
       )}
       <Earnings status={status} />

@@ -29,7 +29,12 @@ export function Spending(): JSX.Element | null {
       about={`in ${month}, UTC`}
       action={
         <OnlyHere>
-          <Ask button={limit ? 'Change the limit' : 'Set a limit'} title="Monthly limit" confirm="Save" onConfirm={save}>
+          <Ask
+            button={limit ? 'Change the limit' : 'Set a limit'}
+            title="Monthly limit"
+            confirm="Save"
+            onConfirm={save}
+          >
             <Field
               name="limit"
               label="Most that your jobs may spend in a month"
@@ -44,7 +49,11 @@ export function Spending(): JSX.Element | null {
       {warning !== undefined && <p class="notice warn">{capitalised(warning)}.</p>}
       <div class="levels">
         <Figure name="Spent" value={listed(totals) || 'Nothing'} more="by all jobs of this node" />
-        <Figure name="Monthly limit" value={amount ?? 'Off'} more={limit ? 'jobs stop before it' : 'jobs spend no money'} />
+        <Figure
+          name="Monthly limit"
+          value={amount ?? 'Off'}
+          more={limit ? 'jobs stop before it' : 'jobs spend no money'}
+        />
       </div>
     </Card>
   )

@@ -55,7 +55,7 @@ export function Job({ job }: { job: string }): JSX.Element {
 
 function Head({ view }: { view: JobView }): JSX.Element {
   const { job, name, phase, outcome, submittedAt, startedAt, endedAt } = view
-  const canRunAgain = !isDevSession(view.command)
+  const canRunAgain = !isDevSession(view.command) && view.typedCommand?.slice(0, 2).join(' ') !== 'swarm finetune'
   return (
     <section class="hero">
       <div>

@@ -23,13 +23,22 @@ export function useKinds(): Kind[] {
   return kindsOf(data?.providers ?? [])
 }
 
-export function Gpus(props: { id: string; kinds: readonly Kind[]; onChange?: (model: string) => void }): JSX.Element {
+interface GpusProps {
+  id: string
+  kinds: readonly Kind[]
+  /** Whether Swarm can work out which GPU fits, as it does for a model. That is then the first choice. */
+  canFit?: boolean
+  onChange?: (model: string) => void
+}
+
+export function Gpus(props: GpusProps): JSX.Element {
   const any = anyMachine(props.kinds)
   const gpus = props.kinds.filter(({ model }) => model !== 'cpu')
   return (
     <p class="field">
       <label for={props.id}>GPU</label>
       <select id={props.id} name="gpus" onChange={({ currentTarget }) => props.onChange?.(currentTarget.value)}>
+        {props.canFit === true && <option value="1">Any GPU that fits the model</option>}
         <option value="">None (CPU only){any !== undefined && `: ${leastText(any, ' per hour')}`}</option>
         {gpus.map((kind) => (
           <option value={kind.model}>
@@ -97,7 +106,7 @@ function Cost({ kind, nodes, hours }: { kind: Kind; nodes: number; hours: number
       {kind.least.some(({ currency }) => currency !== undefined) && (
         <>
           {' '}
-          Jobs spend money only within <code>swarm limit</code>.
+          Jobs spend money only within your <a href="#/">monthly limit</a>.
         </>
       )}
     </>

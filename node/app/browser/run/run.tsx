@@ -7,6 +7,7 @@ import { submitAndShow } from '../jobs/job-api.ts'
 import { Field, flagsIn, textIn, useWork } from '../parts/controls.tsx'
 import { Card, Empty, Failed } from '../parts/layout.tsx'
 import { type Chosen, chooseFiles, type Dropped } from './choose.ts'
+import { Finetune } from './finetune.tsx'
 import { Gpus, Machines, useKinds } from './machines.tsx'
 import { droppedFiles, upload } from './upload.ts'
 import { PrivacyFields, privacyIn } from './privacy.tsx'
@@ -27,7 +28,7 @@ export function Run(): JSX.Element {
     run(async () => {
       const command = commandWords(textIn(form, 'command'), 'command')
       const id = await upload(chosen?.files ?? [], setSent)
-      await submitAndShow(`uploads/${id}/run`, { command, flags, ...privacyIn(form) })
+      await submitAndShow(`uploads/${id}/run`, { command, flags, keep: true, ...privacyIn(form) })
     })
   }
   const usual = commandFor(chosen?.files ?? [])
@@ -71,6 +72,7 @@ export function Run(): JSX.Element {
         )}
         <Failed failure={failure} />
       </Card>
+      <Finetune />
       <Notebook />
     </>
   )

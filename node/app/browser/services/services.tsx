@@ -5,7 +5,8 @@ import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { count, duration } from '../../format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Ask, Confirm, Field, textIn } from '../parts/controls.tsx'
-import { Card, Empty, Facts, Failed, Figure, State, Table, Theirs } from '../parts/layout.tsx'
+import { Card, Empty, Facts, Failed, Figure, ONLY_LOOKS, OnlyHere, State, Table, Theirs } from '../parts/layout.tsx'
+import { Serve } from './serve.tsx'
 import { Talk } from './talk.tsx'
 import { CostLine } from '../parts/cost.tsx'
 
@@ -20,7 +21,7 @@ export function Services(): JSX.Element {
       <Failed failure={failure} />
       {data !== undefined && services.length + joined.length === 0 && (
         <Card title="Your services">
-          <Empty>No services yet. Serve a model on the network's GPUs with `swarm serve hf:OWNER/MODEL`.</Empty>
+          <Empty>No services yet.</Empty>
         </Card>
       )}
       {services.map((service) => (
@@ -37,6 +38,9 @@ export function Services(): JSX.Element {
           </ul>
         </Card>
       )}
+      <OnlyHere>
+        <Serve />
+      </OnlyHere>
       {address !== '' && (
         <Card title="API endpoint" about="Works with any OpenAI-compatible client.">
           <Facts
@@ -72,15 +76,17 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
       about={<State of={state} />}
       action={
         <>
-          <Ask button="Scale" of={name} title="Replicas" confirm="Save" onConfirm={scale}>
-            <Field
-              name="replicas"
-              label="Number of replicas"
-              hint="At 0 the service is scaled to zero and keeps its address."
-              value={String(wanted)}
-              required
-            />
-          </Ask>
+          <OnlyHere>
+            <Ask button="Scale" of={name} title="Replicas" confirm="Save" onConfirm={scale}>
+              <Field
+                name="replicas"
+                label="Number of replicas"
+                hint="At 0 the service is scaled to zero and keeps its address."
+                value={String(wanted)}
+                required
+              />
+            </Ask>
+          </OnlyHere>
           <Confirm button="Stop" of={name} title="Stop this service?" request={['DELETE', `services/${name}`]}>
             Its replicas stop, and it no longer answers requests.
           </Confirm>
@@ -120,7 +126,9 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
           count(replica.answered, 'request')
         ])}
       />
-      {models.length > 0 && state !== 'resting' && state !== 'failed' && <Talk service={name} models={models} />}
+      {!ONLY_LOOKS && models.length > 0 && state !== 'resting' && state !== 'failed' && (
+        <Talk service={name} models={models} />
+      )}
     </Card>
   )
 }

@@ -2,7 +2,7 @@
 import { Command } from 'commander'
 import { below } from '../../command/command.ts'
 import { addFlags, addRunFlags, once, onceWithCommas, several } from '../../submit/job/flags.ts'
-import { TRAINING_FIELDS } from './flags.ts'
+import { TRAINING_FIELDS } from '../../engines/training/flags.ts'
 
 /** Flags of `swarm run` that describe a program of the user's own. */
 const WITHHELD =

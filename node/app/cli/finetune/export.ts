@@ -11,8 +11,8 @@ import { type Progress, llamaConverter } from '../../engines/llama-converter.ts'
 import { mergeableFiles } from '../../engines/mergeable.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { memoryMib } from '../../submit/job/values.ts'
-import { exportsOf, type FinetuneFlags } from './flags.ts'
-import type { Training } from './request.ts'
+import { exportsOf, type FinetuneFlags } from '../../engines/training/flags.ts'
+import type { Training } from '../../engines/training/request.ts'
 
 /** The converter needs it for tokenizers such as Gemma's. */
 const SENTENCEPIECE = 'sentencepiece==0.2.3'

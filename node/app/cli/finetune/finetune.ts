@@ -22,13 +22,13 @@ import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrup
 import { type Sink, warn } from '../../terminal/output.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { submitAndFollow } from '../run/run.ts'
-import type { ExampleSet, Reading } from './examples.ts'
+import type { ExampleSet, Reading } from '../../engines/training/examples.ts'
 import { exportLines, withExport } from './export.ts'
-import type { FinetuneFlags } from './flags.ts'
-import { place } from './placement.ts'
-import { readTraining } from './request.ts'
+import type { FinetuneFlags } from '../../engines/training/flags.ts'
+import { place } from '../../engines/training/placement.ts'
+import { readTraining } from '../../engines/training/request.ts'
 import { resumed } from './resume.ts'
-import { Scratch } from './scratch.ts'
+import { Scratch } from '../../engines/training/scratch.ts'
 
 const USAGE = 'swarm finetune hf:OWNER/MODEL examples.jsonl'
 /** Between progress lines in a log. */

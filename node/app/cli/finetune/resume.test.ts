@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { UsageError } from '../../command/errors.ts'
-import type { FinetuneFlags } from './flags.ts'
-import { readTraining } from './request.ts'
+import type { FinetuneFlags } from '../../engines/training/flags.ts'
+import { readTraining } from '../../engines/training/request.ts'
 import { continuation } from './resume.ts'
-import { Scratch } from './scratch.ts'
+import { Scratch } from '../../engines/training/scratch.ts'
 
 const EXAMPLES = '{"prompt":"2+2=","completion":"4"}\n'.repeat(2)
 const COMMIT = 'c0'.repeat(20)

@@ -1,11 +1,12 @@
 /** `swarm dashboard`: opens the node's page in a browser, here or on a phone. */
 import { networkInterfaces } from 'node:os'
+import { hasRootSettings } from '../../../core/config/root-settings.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
-import { connect } from '../../connection/connect.ts'
+import { connect, findNode } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { openBrowser } from '../notebook/browser.ts'
-import { type Output, printJson } from '../../terminal/output.ts'
+import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { printInvitation } from '../../terminal/print-invitation.ts'
 
 export interface DashboardFlags {
@@ -23,11 +24,32 @@ export async function openDashboard(invocation: Invocation<DashboardFlags>): Pro
   }
   if (flags.listen !== undefined)
     return await listen(client, output, flags.listen === true ? ownAddress() : flags.listen)
+  await grantResults(invocation)
   const { url } = await answer(client.dashboard.$post())
   if (output.json) return printJson(output, { url })
   output.out.line(url)
   output.err.line(output.err.colors.dim('this URL works once; for a new one, run: swarm dashboard'))
   if (flags.browser) await openBrowser(url)
+}
+
+/** A confined node sees no home directory, and a browser cannot ask for a grant. */
+async function grantResults({ flags, env, output }: Invocation<DashboardFlags>): Promise<void> {
+  const { dataDir } = await findNode(flags, env)
+  if (!hasRootSettings(dataDir)) return
+  const { askMonitor } = await import('../../http/grants/monitor.ts')
+  const { homeResults } = await import('../../submit/job/result-folder.ts')
+  const path = homeResults()
+  try {
+    await askMonitor(dataDir, {
+      type: 'add',
+      owner: 'dashboard',
+      wanted: [{ path, access: 'write' }],
+      pid: process.pid
+    })
+  } catch (error) {
+    // All other views work without it.
+    warn(output.err, `the dashboard cannot start jobs, because ${path} was not granted: ${(error as Error).message}`)
+  }
 }
 
 async function listen(client: ApiClient, output: Output, host: string): Promise<void> {

@@ -6,7 +6,8 @@ import { SetLimitSchema } from '../../../jobs/limit/schema.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 
-const OVERRIDDEN = 'the node was started with --monthly-limit or SWARM_MONTHLY_LIMIT; remove that, or a restart restores it'
+const OVERRIDDEN =
+  'the node was started with --monthly-limit or SWARM_MONTHLY_LIMIT; remove that, or a restart restores it'
 
 export function limitRoutes({ node, settings }: ApiContext) {
   return new Hono()

@@ -8,10 +8,8 @@ import type { ApiContext } from '../context.ts'
 import { submitDescribed } from '../left-out.ts'
 import { AgainSchema } from '../../schema/jobs.ts'
 import { accept, acceptBytes } from '../validate.ts'
-import type { Described } from '../../submit/describe.ts'
-import type { Submission } from '../../submit/job/submission.ts'
 
-const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
+export const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
 const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
 /** Not among the flags of a repeated job, which has files and variables that the dashboard must not send elsewhere. */
 const PRIVACY = { only: z.string().max(4096).optional(), forget: z.boolean().optional() }
@@ -20,6 +18,7 @@ const NotebookSchema = z.object({ gpus: z.string().max(256).default(''), ...PRIV
 const UploadRunSchema = z.object({
   command: z.array(z.string()).min(1).max(1024),
   flags: AgainSchema.shape.flags,
+  keep: z.boolean().optional().describe('keep the files, so that the job can run again'),
   ...PRIVACY
 })
 
@@ -28,13 +27,6 @@ export const UPLOADED_FILE = /^\/v1\/uploads\/[0-9a-f]{32}\/file$/
 
 export function uploadRoutes({ node, uploads }: ApiContext) {
   const upload = accept('param', UploadParam)
-  /** Packs the folder for a job that `make` describes, and removes it. */
-  const submit = async (id: string, make: (dir: string) => Promise<Described<Submission>>, signal: AbortSignal) => {
-    const made = await make(uploads.folder(id))
-    const submitted = await submitDescribed(node, made, signal)
-    await uploads.remove(id)
-    return submitted
-  }
   return new Hono()
     .post('/uploads', async (c) => c.json({ upload: await uploads.begin() }, 201))
     .put('/uploads/:upload/file', upload, accept('query', UploadFileQuery), acceptBytes, async (c) => {
@@ -43,11 +35,14 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       return c.json({ added: true }, 201)
     })
     .post('/uploads/:upload/run', upload, accept('json', UploadRunSchema), async (c) => {
-      const { command, flags, ...privacy } = c.req.valid('json')
+      const { upload: id } = c.req.valid('param')
+      const { command, flags, keep = false, ...privacy } = c.req.valid('json')
       const { uploadedJob } = await import('../../submit/requests.ts')
-      const make = async (dir: string) =>
-        await uploadedJob(dir, { ...flags, ...given(privacy) }, { command, env: withCallerPython() })
-      return c.json(await submit(c.req.valid('param').upload, make, c.req.raw.signal), 201)
+      const request = { command, env: withCallerPython(), isKept: keep }
+      const made = await uploadedJob(uploads.folder(id), { ...flags, ...given(privacy) }, request)
+      const submitted = await submitDescribed(node, made, c.req.raw.signal)
+      await (keep ? uploads.keep(id) : uploads.remove(id))
+      return c.json(submitted, 201)
     })
     .delete('/uploads/:upload', upload, async (c) => {
       await uploads.remove(c.req.valid('param').upload)
@@ -56,11 +51,11 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
     .post('/notebooks', accept('json', NotebookSchema), async (c) => {
       const { gpus, ...privacy } = c.req.valid('json')
       const { notebookIn } = await import('../../submit/notebook.ts')
-      const make = async (dir: string) =>
-        await notebookIn(dir, given({ gpus: gpus || undefined, ...privacy }), withCallerPython())
       const id = await uploads.begin()
       try {
-        return c.json(await submit(id, make, c.req.raw.signal), 201)
+        const flags = given({ gpus: gpus || undefined, ...privacy })
+        const made = await notebookIn(uploads.folder(id), flags, withCallerPython())
+        return c.json(await submitDescribed(node, made, c.req.raw.signal), 201)
       } finally {
         await uploads.remove(id)
       }

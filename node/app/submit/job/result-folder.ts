@@ -1,9 +1,15 @@
 /** Reads `--output`: where a job's results go. */
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { homeFolder } from '../../../core/disk/user-folders.ts'
 import { UsageError } from '../../command/errors.ts'
 import { isUrl, parseBucketUrl, shownUrl } from '../../../files/buckets/address.ts'
 import { RESULTS_FOLDER } from '../../../files/ignored-results.ts'
+
+/** Where the results of the dashboard's jobs go. */
+export function homeResults(): string {
+  return join(homeFolder(process.env), RESULTS_FOLDER)
+}
 
 /**
  * The absolute path of the folder for results. Default: `swarm-results/NAME-TIME` in the current folder.

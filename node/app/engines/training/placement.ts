@@ -6,7 +6,6 @@ import { isAutoSized, sized } from '../../../workloads/fine-tuning/sizing.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
-import { poolRoom } from '../../job-text/refusals.ts'
 import type { Submission } from '../../submit/job/submission.ts'
 
 /** Resolves with the end of a dry run. Unlike adverts, bids reflect privacy rules, prices and drivers. */
@@ -18,8 +17,9 @@ export async function place(job: Submission, memory: TrainingMemory, probe: Prob
   if (!isAutoSized(job)) return least
   const ask = async (asked: Submission): Promise<{ fits: boolean; codes: string[] }> => {
     const { outcome, funnel } = await probe({ ...asked, split: undefined, dryRun: true, confirm: false, waitMs: 0 })
+    const hasPoolRoom = (funnel.pools ?? []).some(({ room, problem }) => room > 0 && problem === undefined)
     return {
-      fits: outcome?.cause === EndCause.succeeded || poolRoom(funnel) > 0,
+      fits: outcome?.cause === EndCause.succeeded || hasPoolRoom,
       codes: funnel.refusals.map(({ code }) => code)
     }
   }

@@ -1,0 +1,131 @@
+/** Routes that serve and fine-tune a model by its name, and that quote the price first. The dashboard may use them. */
+import { join } from 'node:path'
+import { Hono } from 'hono'
+import type * as z from 'zod'
+import { withCallerPython } from '../../../core/caller-env.ts'
+import { cacheFolder } from '../../../core/disk/user-folders.ts'
+import { given } from '../../../core/given.ts'
+import { isHubAddress } from '../../../files/models/address.ts'
+import type { SwarmNode } from '../../../jobs/node.ts'
+import { pricesOf } from '../../../workloads/base/program-job.ts'
+import { WorkloadError } from '../../../workloads/base/errors.ts'
+import type { Probe } from '../../engines/training/placement.ts'
+import { SubmitSchema } from '../../schema/jobs.ts'
+import { FinetuneSchema, type Quote, ServeModelSchema } from '../../schema/models.ts'
+import { ServiceSubmitSchema } from '../../schema/services.ts'
+import type { ApiContext } from '../context.ts'
+import { exposureOf } from '../exposure.ts'
+import { beginWorkload, submitJob } from '../left-out.ts'
+import { accept, check } from '../validate.ts'
+import { UploadParam } from './uploads.ts'
+
+/** For a dry run, which ends when the bids are in. */
+const PROBE_MS = 120_000
+
+type Quoted = z.output<typeof ServiceSubmitSchema>['job'] | z.output<typeof SubmitSchema>
+
+export function modelRoutes(context: ApiContext) {
+  const { node, services, uploads } = context
+  const served = accept('json', ServeModelSchema)
+  const upload = accept('param', UploadParam)
+  const trained = accept('json', FinetuneSchema)
+  return new Hono()
+    .post('/run/model/quote', served, async (c) => {
+      const { service, warnings } = await serviceOf(context, c.req.valid('json'))
+      const limits = { budgetMicro: service.budgetMicroPerHour }
+      return c.json({ ...(await quoteOf(node, service.job, limits)), summary: service.name, warnings })
+    })
+    .post('/run/model', served, async (c) => {
+      const { service, notes, warnings } = await serviceOf(context, c.req.valid('json'))
+      const job = { ...service.job, ...given({ prices: c.req.valid('json').prices }) }
+      return c.json({ ...(await beginWorkload(node, services, { ...service, job }, notes)), warnings }, 201)
+    })
+    .post('/uploads/:upload/finetune/quote', upload, trained, async (c) => {
+      const folder = uploads.folder(c.req.valid('param').upload)
+      using scratch = await scratchFolder()
+      const { job, summary, warnings } = await trainingOf(
+        context,
+        folder,
+        c.req.valid('json'),
+        scratch,
+        c.req.raw.signal
+      )
+      const exposure = await examplesExposure(node, job)
+      return c.json({ ...(await quoteOf(node, job)), summary, warnings: [...exposure, ...warnings] })
+    })
+    .post('/uploads/:upload/finetune', upload, trained, async (c) => {
+      const { upload: id } = c.req.valid('param')
+      const asked = c.req.valid('json')
+      const { signal } = c.req.raw
+      using scratch = await scratchFolder()
+      const { job, notes, warnings } = await trainingOf(context, uploads.folder(id), asked, scratch, signal)
+      const submitted = await submitJob(node, { ...job, prices: asked.prices }, signal, notes)
+      await uploads.remove(id)
+      return c.json({ ...submitted, warnings }, 201)
+    })
+}
+
+async function serviceOf(
+  { services, modelHub }: ApiContext,
+  { model, prices: _, ...flags }: z.output<typeof ServeModelSchema>
+) {
+  const { describeModel } = await import('../../engines/service/named-model.ts')
+  const { body, notes, warnings } = await describeModel(model, given(flags), { modelHub }, withCallerPython())
+  const service = check(ServiceSubmitSchema, body)
+  // An update would drop the settings that this request has no fields for.
+  if ((await services.list()).services.some(({ name }) => name === service.name))
+    throw new WorkloadError(
+      'service',
+      'NAME_TAKEN',
+      `a service ${service.name} already exists: stop it, or choose another name`
+    )
+  return { service, notes, warnings }
+}
+
+async function scratchFolder() {
+  const { Scratch } = await import('../../engines/training/scratch.ts')
+  return new Scratch(join(cacheFolder(process.env), 'swarm', 'finetune'))
+}
+
+async function trainingOf(
+  { node, modelHub }: ApiContext,
+  folder: string,
+  { model, file, prices: _, ...flags }: z.output<typeof FinetuneSchema>,
+  scratch: Awaited<ReturnType<typeof scratchFolder>>,
+  signal: AbortSignal
+) {
+  const { describeTraining } = await import('../../engines/training/describe.ts')
+  const { withResultsAtHome } = await import('../../submit/requests.ts')
+  const probe: Probe = async (asked) => {
+    const { job } = await submitJob(node, check(SubmitSchema, withResultsAtHome(asked)), signal)
+    return await node.wait(job, { signal: AbortSignal.any([signal, AbortSignal.timeout(PROBE_MS)]) })
+  }
+  const request = { address: model, file: join(folder, file), flags: given(flags) }
+  const { body, ...rest } = await describeTraining(
+    request,
+    { scratch, env: withCallerPython(), modelHub, signal },
+    probe
+  )
+  return { ...rest, job: check(SubmitSchema, withResultsAtHome(body)) }
+}
+
+/** Asks only the providers that the job's rules admit. */
+async function quoteOf(
+  node: SwarmNode,
+  job: Quoted,
+  limits?: Parameters<typeof pricesOf>[1]
+): Promise<Omit<Quote, 'summary' | 'warnings'>> {
+  const { audience } = await node.datasetRules.check(job)
+  const prices = await node.quote(job, audience)
+  const { unitsPerJob, isPriceCeiling, maxCostMicro } = pricesOf({ ...job, prices }, limits)
+  return { prices, ...given({ unitsPerJob, isPriceCeiling, maxCostMicro }) }
+}
+
+async function examplesExposure(node: SwarmNode, job: z.output<typeof SubmitSchema>): Promise<string[]> {
+  if (job.only !== undefined) return []
+  const data = job.data.flatMap(({ path = '', convertedFrom = path }) =>
+    isHubAddress(path) ? [] : { name: 'examples', path: convertedFrom }
+  )
+  const exposure = await exposureOf(node, [{ variables: [], data, inputs: [], from: '/' }])
+  return exposure === undefined ? [] : [`${exposure}; to prevent that, allow only your own or your friends' machines`]
+}

@@ -1,0 +1,41 @@
+/** Requests that serve or fine-tune a model of a hub. No field names a file of this machine or a command. */
+import * as z from 'zod'
+import { Count } from '../../core/schema.ts'
+import { CurrencySchema } from '../../jobs/limit/schema.ts'
+
+const Flag = z.string().max(256).optional()
+
+const PricesSchema = z.array(z.object({ currency: CurrencySchema.optional(), lowestMicro: Count, highestMicro: Count }))
+
+/** The fields other than `model` and `prices` are flags of `swarm serve` and `swarm finetune`, as they would be typed. */
+const ModelSchema = z.strictObject({
+  model: z.string().max(1024).startsWith('hf:', 'must be a model name such as hf:Qwen/Qwen3-0.6B'),
+  name: Flag,
+  gpus: Flag,
+  acceptClaimed: z.literal(true).optional(),
+  only: z.string().max(4096).optional(),
+  forget: z.literal(true).optional(),
+  prices: PricesSchema.max(256).optional().describe('those of an earlier quote, which then are the price ceiling')
+})
+
+export const ServeModelSchema = ModelSchema.extend({ replicas: Flag, budget: Flag })
+
+export const FinetuneSchema = ModelSchema.extend({
+  file: z
+    .string()
+    .max(255)
+    .regex(/^[^/\0]+$/, 'must be the name of a file in the upload'),
+  epochs: Flag,
+  maxCost: Flag
+})
+
+export const QuoteSchema = z.object({
+  summary: z.string().describe('what would be started'),
+  prices: PricesSchema.describe('what the providers that fit ask per unit and hour; empty if none answered'),
+  unitsPerJob: Count.optional(),
+  isPriceCeiling: z.boolean().optional(),
+  maxCostMicro: Count.optional(),
+  warnings: z.array(z.string())
+})
+
+export type Quote = z.infer<typeof QuoteSchema>
