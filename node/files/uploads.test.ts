@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, utimesSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
@@ -39,4 +39,28 @@ test('a file whose transfer breaks off is not kept, and can be sent again', asyn
   await uploads.add(id, 'main.py', content('print(1)'))
   t.is(readFileSync(join(uploads.folder(id), 'main.py'), 'utf8'), 'print(1)')
   await uploads.close()
+})
+
+test('kept folders survive a restart, and the oldest make room', async (t) => {
+  const top = mkdtempSync(join(tmpdir(), 'swarm-uploads-'))
+  t.teardown(() => rmSync(top, { recursive: true }))
+  const killed = new Uploads(top)
+  const kept: string[] = []
+  for (let at = 0; at < 51; at++) {
+    const id = await killed.begin()
+    await killed.add(id, 'main.py', content('print(1)'))
+    kept.push(killed.folder(id))
+    await killed.keep(id)
+    await t.throwsAsync(killed.add(id, 'late.py', null), { code: 'ERR_UPLOAD_GONE' })
+    utimesSync(join(top, `${id}.kept`), at, at)
+  }
+  const abandoned = killed.folder(await killed.begin())
+  const restarted = new Uploads(top)
+  await restarted.begin()
+  await restarted.close()
+  t.false(existsSync(abandoned))
+  t.deepEqual(
+    kept.filter((folder) => !existsSync(join(folder, 'main.py'))),
+    kept.slice(0, 1)
+  )
 })

@@ -69,7 +69,7 @@ browserTest(`${NEEDS_BROWSER} both run forms of the dashboard restrict their job
   await page.goto(url)
   for (const [at, name] of ['train', 'notebook'].entries()) {
     await page.locator('a[href="#/run"]').first().click()
-    await page.locator('input[type=file]').last().setInputFiles(join(cwd, 'train.py'))
+    await page.getByLabel('File', { exact: true }).setInputFiles(join(cwd, 'train.py'))
     await page.getByLabel('Command').waitFor()
     const form = page.locator('form.run').nth(at)
     await form.getByText('Default: anyone, including strangers').waitFor()

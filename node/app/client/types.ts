@@ -2913,6 +2913,8 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** `credits` or the currency of its own limits; it spends nothing else */
       limitUnit?: string | undefined
+      /** the command that it runs; absent up to 0.5.0 */
+      command?: Array<string> | undefined
       /** the prices of its fine-tuning jobs, if it can be fine-tuned */
       fineTuning?:
         | {
@@ -2944,6 +2946,8 @@ export interface Operations {
       /** the models that it serves through the OpenAI API */
       models: Array<string>
       wanted: number
+      /** how many more replicas its user asked for than its budget pays for */
+      overBudget?: number | undefined
       generation: number
       /** set with autoscaling */
       range?:

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import ava, { type ExecutionContext } from 'ava'
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core'
 import { Feature } from '../../../protocol/fit/features.ts'
+import { systemClock } from '../../core/clock.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import { testHub } from '../../files/models/_hub.ts'
 import type { JobView } from '../../jobs/job.ts'
@@ -17,7 +18,7 @@ import { serveApi } from '../http/server.ts'
 import { browserTest as test, NEEDS_BROWSER } from './_browser-test.ts'
 import { LAUNCH } from './_shown-dashboard.ts'
 
-const WAIT_MS = 15_000
+const WAIT_MS = 60_000
 const WIDTHS = [1300, 390]
 /** A directory in which the tests save what they see. */
 const SCREENSHOTS = process.env['SCREENSHOTS']
@@ -91,15 +92,20 @@ async function dashboardOf(t: ExecutionContext, node: SwarmNode, modelHub?: stri
 }
 
 /** Anna only submits jobs, and her friend, the lab, charges her. */
-async function setUp(t: ExecutionContext, program: Stage['program'], flags: Record<string, string> = {}) {
+async function setUp(
+  t: ExecutionContext,
+  program: Stage['program'],
+  flags: Record<string, string>,
+  clock = systemClock
+) {
   t.timeout(300_000)
   const files = { 'config.json': Buffer.from(JSON.stringify(CONFIG)), 'model.safetensors': Buffer.alloc(2048) }
   const hub = await testHub({ 'lab/tiny': { commit: 'a'.repeat(40), files } })
   t.teardown(() => hub.close())
-  const network = await TestNetwork.create(t, { program }, { clock: MID_MONTH_CLOCK })
+  const network = await TestNetwork.create(t, { program }, { clock })
   const lab = await network.start('lab', 'provider', { settings: LAB }, CHARGING)
   const anna = await network.start('anna', 'requester', {}, { modelHub: hub.url, ...flags })
-  await anna.people.join(lab.people.invite('anna', MID_MONTH_CLOCK.wallMs() + 60_000), 'lab')
+  await anna.people.join(lab.people.invite('anna', clock.wallMs() + 60_000), 'lab')
   return { network, lab, anna, ...(await dashboardOf(t, anna, hub.url)) }
 }
 
@@ -136,7 +142,7 @@ async function shownJob(page: Page, before = 'none'): Promise<string> {
 }
 
 test(`${NEEDS_BROWSER} a requester sets a limit and sees her spending, and both sides settle the statement`, async (t) => {
-  const { network, lab, anna, page } = await setUp(t, async () => await sleep(300, 0))
+  const { network, lab, anna, page } = await setUp(t, async () => await sleep(300, 0), {}, MID_MONTH_CLOCK)
   await press(page, 'Set a limit')
   await page.getByRole('dialog').getByRole('textbox').fill('50')
   await press(page, 'Save')

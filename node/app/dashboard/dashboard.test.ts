@@ -20,7 +20,7 @@ async function setUp(t: ExecutionContext) {
   const asked: string[] = []
   const api = async ({ method, url }: Request): Promise<Response> => {
     asked.push(`${method} ${new URL(url).pathname}`)
-    return Response.json({ name: 'attic' })
+    return Response.json({ name: 'attic', key: 'sk-swarm-secret' })
   }
   const html = { type: 'text/html; charset=utf-8', body: Buffer.from('<h1>Swarm</h1>') }
   const page = new NodeDashboard(api, async () => new Map([['index.html', html]]))
@@ -92,6 +92,12 @@ test('the page may use only the operations that it needs, and all of them are th
     ['POST', 'jobs'],
     ['POST', 'data'],
     ['POST', 'shutdown'],
+    ['POST', 'run/service'],
+    ['POST', 'services'],
+    ['GET', 'wallet'],
+    ['PATCH', 'wallet'],
+    ['POST', 'wallet/send'],
+    ['PUT', 'trust'],
     ['GET', 'settings'],
     ['GET', 'status/../settings'],
     ['DELETE', 'people/bans/a/b']
@@ -164,10 +170,17 @@ withOpenssl(
       ['uploads', 'POST'],
       ['people/invitations', 'POST'],
       ['provider', 'PATCH'],
-      ['services', 'GET']
+      ['limit', 'PUT'],
+      ['statements', 'GET'],
+      ['statement/mark', 'POST'],
+      ['run/model', 'POST'],
+      ['uploads/1/finetune', 'POST'],
+      ['services/chat', 'PATCH'],
+      ['services/chat/chat', 'POST']
     ] as const)
       t.is(await status(operation, method), 403, operation)
     t.is(asked.length, 3)
+    t.deepEqual(JSON.parse((await ask(`${path}v1/services`, { cookie })).body), { address: '', key: '' })
     t.is((await ask(path, { cookie, host: `evil.example:${port}` })).status, 403)
     t.is((await open()).fingerprint, fingerprint)
     await page.closeNetwork()

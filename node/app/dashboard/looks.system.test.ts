@@ -95,7 +95,7 @@ test(`${NEEDS_BROWSER} before a run, the form says how long it will take and wha
   const { page, faults } = await open(t, node)
   await go(page, 'run')
   const file = { name: 'train.py', mimeType: 'text/plain', buffer: Buffer.from('print(1)') }
-  await page.locator('input[type=file]').last().setInputFiles(file)
+  await page.getByLabel('File', { exact: true }).setInputFiles(file)
   const answered = page.waitForResponse((answer) => answer.request().postData()?.includes('h100') === true)
   await page.getByLabel('GPU').first().selectOption('h100')
   await answered
@@ -117,7 +117,7 @@ test(`${NEEDS_BROWSER} after a run from the form, the job's page names what was 
   await page.route(/\/uploads/, async (route) => await route.fulfill({ status: 201, json }))
   await go(page, 'run')
   const file = { name: 'train.py', mimeType: 'text/plain', buffer: Buffer.from('import numpy') }
-  await page.locator('input[type=file]').last().setInputFiles(file)
+  await page.getByLabel('File', { exact: true }).setInputFiles(file)
   await page.getByRole('button', { name: 'Run', exact: true }).click()
   t.is(await page.getByText(/^Left out/).innerText(), 'Left out setup.py: Swarm does not read its dependencies')
 })

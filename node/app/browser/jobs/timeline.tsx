@@ -4,6 +4,7 @@ import type { LogEvent } from '../../../core/events/events.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { capitalised } from '../../format/text.ts'
 import { count, duration, elapsed, listed } from '../../format/units.ts'
+import { causeName } from '../../../core/text/end-cause.ts'
 import { again, memberLost, nameOf, reason, memberChange } from '../../job-text/text.ts'
 import { Card, Numbers } from '../parts/layout.tsx'
 import type { TimelineView } from './job-api.ts'
@@ -116,7 +117,7 @@ function stopOf(event: LogEvent, view: JobView): Stop[] {
       if (event['dryRun'] === true) return stop('Dry run ended')
       return event['cause'] === 'succeeded'
         ? stop('Ended: succeeded', 'good')
-        : stop(`Ended: ${String(event['cause']).replaceAll('-', ' ')}`, 'bad')
+        : stop(`Ended: ${causeName(String(event['cause']))}`, 'bad')
     default:
       return []
   }

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
-import { causeText, reachedLimit } from '../../../core/text/end-cause.ts'
+import { causeText } from '../../../core/text/end-cause.ts'
 
 export function JobState({ job }: { job: JobView }): JSX.Element {
   const { phase, outcome, waiting, startedAt, dryRun, unreachableSinceAt } = job
@@ -15,6 +15,5 @@ export function JobState({ job }: { job: JobView }): JSX.Element {
   if (dryRun === true || (outcome.cause === 'succeeded' && startedAt === undefined))
     return <span class="state rest">dry run</span>
   const look = outcome.cause === 'succeeded' ? 'good' : outcome.cause === 'stopped' ? 'rest' : 'bad'
-  const text = reachedLimit(outcome) === undefined ? outcome.cause.replaceAll('-', ' ') : causeText(outcome)
-  return <span class={`state ${look}`}>{text}</span>
+  return <span class={`state ${look}`}>{causeText(outcome)}</span>
 }

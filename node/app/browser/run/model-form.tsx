@@ -115,7 +115,7 @@ function QuoteText({ quote, billing }: { quote: Quote; billing: string }): JSX.E
       ) : (
         <p>
           <strong>{charged.length === 0 ? 'Price: free' : capitalised(price)}.</strong> {charged.length > 0 && billing}{' '}
-          {isPriceCeiling === true && 'It never pays a higher price.'}
+          {isPriceCeiling === true && 'This is also the price ceiling.'}
         </p>
       )}
       {lacksLimit && (

@@ -38,9 +38,6 @@ export function Services(): JSX.Element {
           </ul>
         </Card>
       )}
-      <OnlyHere>
-        <Serve />
-      </OnlyHere>
       {address !== '' && (
         <Card title="API endpoint" about="Works with any OpenAI-compatible client.">
           <Facts
@@ -56,6 +53,9 @@ export function Services(): JSX.Element {
           />
         </Card>
       )}
+      <OnlyHere>
+        <Serve />
+      </OnlyHere>
     </>
   )
 }
