@@ -71,7 +71,7 @@ browserTest(`${NEEDS_BROWSER} both run forms of the dashboard restrict their job
     await page.locator('a[href="#/run"]').first().click()
     await page.getByLabel('File', { exact: true }).setInputFiles(join(cwd, 'train.py'))
     await page.getByLabel('Command').waitFor()
-    const form = page.locator('form.run').nth(at)
+    const form = page.locator('form.run:visible').nth(at)
     await form.getByText('Default: anyone, including strangers').waitFor()
     await form.getByLabel('Allowed providers').fill('mine')
     await form.getByRole('checkbox').check()

@@ -1,5 +1,5 @@
 /** The daily actions in a real browser, on real nodes. Only the work on the providers is a double. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -83,11 +83,21 @@ async function openPage(t: ExecutionContext, url: string): Promise<Page> {
   return page
 }
 
-async function dashboardOf(t: ExecutionContext, node: SwarmNode, modelHub?: string): Promise<Dashboard> {
+async function clientOf(t: ExecutionContext, node: SwarmNode, modelHub?: string): Promise<ApiClient> {
   const socket = join((await node.status()).dataDir, 'swarm.sock')
   const options = { version: swarmVersion(), explain: async () => [], shutdown: async () => {}, onFault: t.log }
   t.teardown((await serveApi(node, { ...options, socket, modelHub })).close)
-  const client = apiClient(socket)
+  return apiClient(socket)
+}
+
+/** Work that starts afterwards has the earlier price only if it was taken from the quote. */
+async function lowerPrice(t: ExecutionContext, provider: SwarmNode): Promise<void> {
+  const client = await clientOf(t, provider)
+  await answer(client.provider.$patch({ json: { priceMicroPerGpuHour: 1_800_000, currency: 'USD' } }))
+}
+
+async function dashboardOf(t: ExecutionContext, node: SwarmNode, modelHub?: string): Promise<Dashboard> {
+  const client = await clientOf(t, node, modelHub)
   return { client, page: await openPage(t, (await answer(client.dashboard.$post())).url) }
 }
 
@@ -201,7 +211,7 @@ test(`${NEEDS_BROWSER} a requester sets a limit and sees her spending, and both 
 test(`${NEEDS_BROWSER} a model is served at the price that was shown, and a phone stops it without its key`, async (t) => {
   const stopped = Promise.withResolvers<number>()
   t.teardown(() => stopped.resolve(0))
-  const { anna, page, client } = await setUp(t, async () => await stopped.promise, { monthlyLimit: '50USD' })
+  const { lab, anna, page, client } = await setUp(t, async () => await stopped.promise, { monthlyLimit: '50USD' })
   await page.getByRole('link', { name: 'Services' }).click()
   const form = card(page, 'Serve a model')
   for (const model of ['/etc', 'lab/tiny/service.yaml']) {
@@ -223,6 +233,7 @@ test(`${NEEDS_BROWSER} a model is served at the price that was shown, and a phon
   await form.getByText('Price: 3.60 USD per hour').waitFor()
   t.deepEqual(anna.jobs(), [])
   await look(t, page, 'serve')
+  await lowerPrice(t, lab)
   await press(form, 'Start serving')
   await card(page, 'tiny').getByRole('cell', { name: 'lab' }).waitFor()
   const { key, services } = await answer(client.services.$get())
@@ -259,7 +270,7 @@ test(`${NEEDS_BROWSER} an uploaded file is checked, priced and fine-tuned on`, a
     seen.push(env)
     return 0
   }
-  const { anna, page } = await setUp(t, program, { monthlyLimit: '50USD' })
+  const { network, lab, anna, page } = await setUp(t, program, { monthlyLimit: '50USD' })
   await page.getByRole('link', { name: 'Run' }).click()
   const form = card(page, 'Fine-tune a model')
   await form.getByText('New fine-tuning').click()
@@ -275,10 +286,14 @@ test(`${NEEDS_BROWSER} an uploaded file is checked, priced and fine-tuned on`, a
   await form.getByText('Price: 3.60 USD per hour').waitFor()
   t.true(anna.jobs().every(({ dryRun }) => dryRun))
   await look(t, page, 'finetune')
+  await lowerPrice(t, lab)
   await press(form, 'Start fine-tuning')
   const job = await shownJob(page)
   const view = await ended(anna, job)
   t.like(view, { outcome: { cause: 'succeeded' }, isPriceCeiling: true }, JSON.stringify(view.funnel))
+  t.like(view.prices, [{ currency: 'USD', highestMicro: 3_600_000 }])
+  const [copy = '', ...others] = globSync(join(network.dir, 'anna', '**', job, 'training', '*'))
+  t.deepEqual([readFileSync(copy, 'utf8'), others], [EXAMPLE.repeat(12), []], 'the job outlives its upload')
   t.like(seen, [{ BASE_MODEL: 'lab/tiny', N_EPOCHS: '2' }])
   const { flags, data = [] } = await anna.submission(job)
   t.is(flags['only'], 'friends')
