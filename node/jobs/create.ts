@@ -191,6 +191,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ...parts,
     people,
     members,
+    ownTokens,
     isBanned,
     async state() {
       const node = await assembled.promise

@@ -47,16 +47,23 @@ export const ReportSchema = z.object({
   price: z
     .object({
       microPerHour: Count,
-      currency: Currency.optional().describe('absent for credits'),
-      isListPrice: z.literal(true).optional().describe('it is from an advert, and you may pay less')
+      currency: Currency.optional().describe('absent for credits')
     })
     .optional()
     .describe('what you would pay for a unit'),
-  isTemporary: z.literal(true).optional().describe('it leaves the list when it goes offline'),
+  isFromAdvert: z
+    .literal(true)
+    .optional()
+    .describe('it sends no report, so it may charge you less, or refuse your jobs'),
+  isTemporary: z.literal(true).optional().describe('it belongs to a pool or to CI, or runs for a set time'),
   details: DetailsSchema.optional().describe("only from a machine that counts this node as its owner's")
 })
 
-export const KnownMachineSchema = z.object({ lastContactAt: Time, report: ReportSchema.optional() })
+export const KnownMachineSchema = z.object({
+  lastContactAt: Time,
+  token: z.string().optional(),
+  report: ReportSchema.optional()
+})
 
 export const MachineSchema = ReportSchema.extend({
   peer: z.string(),

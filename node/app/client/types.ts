@@ -1987,11 +1987,11 @@ export interface Operations {
               microPerHour: number
               /** absent for credits */
               currency?: string | undefined
-              /** it is from an advert, and you may pay less */
-              isListPrice?: true | undefined
             }
           | undefined
-        /** it leaves the list when it goes offline */
+        /** it sends no report, so it may charge you less, or refuse your jobs */
+        isFromAdvert?: true | undefined
+        /** it belongs to a pool or to CI, or runs for a set time */
         isTemporary?: true | undefined
         /** only from a machine that counts this node as its owner's */
         details?:
@@ -3079,7 +3079,7 @@ export interface Operations {
       warnings: Array<string>
     }
   }
-  /** List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the next page, pass the response's `next` as `?before=` */
+  /** List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the next page, pass the response's `next` as `?before=`. `group=true` lists each workload once instead of its jobs, and `parent` lists the jobs of one */
   'GET /v1/jobs': {
     query?: {
       limit?: string | undefined

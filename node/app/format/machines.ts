@@ -65,10 +65,11 @@ export function ownerText({ relation, friend }: MachineView): string {
   return relation === 'mine' ? 'you' : peerText(friend ?? 'member')
 }
 
-export function stateText({ isOnline, notOffered, use, units }: MachineView): string {
+export function stateText({ isOnline, notOffered, use, units, isFromAdvert }: MachineView): string {
   if (!isOnline) return 'offline'
   if (notOffered !== undefined) return NOT_OFFERED.get(notOffered) ?? notOffered
-  return use !== undefined && use.busy > 0 && use.busy >= units.length ? 'busy' : 'available'
+  if (use !== undefined && use.busy > 0 && use.busy >= units.length) return 'in use'
+  return isFromAdvert === true ? 'advertised' : 'available'
 }
 
 export function lookOf({ isOnline, notOffered }: MachineView): 'good' | 'rest' | 'bad' {
@@ -103,12 +104,12 @@ export function useText({ use, units }: MachineView): string {
   return `${use.busy} of ${units.length}${use.utilisationPct === undefined ? '' : `, ${use.utilisationPct}%`}`
 }
 
-export function yourPriceText({ price }: MachineView): string {
+export function yourPriceText({ price, isFromAdvert }: MachineView): string {
   if (price === undefined) return ''
   if (price.microPerHour === 0) return 'free'
   const amount = priceText(price.microPerHour, price.currency)
   if (price.currency === undefined) return `${amount} credits`
-  return price.isListPrice === true ? `up to ${amount}` : amount
+  return isFromAdvert === true ? `up to ${amount}` : amount
 }
 
 export function warningTexts({ warnings }: MachineView): string[] {
@@ -132,8 +133,8 @@ export function earningsText({ month, providedMs, earned }: MachineDetails): str
 }
 
 /** Why an online machine shows no jobs and earnings. */
-export function noDetailsText({ version }: MachineView): string {
-  return /^0\.[0-5]\./.test(version)
-    ? 'This version of Swarm reports only its advert. Its owner can update it with `swarm update`.'
+export function noDetailsText({ isFromAdvert }: MachineView): string {
+  return isFromAdvert === true
+    ? 'It sends no report, because it is outdated or does not know your node. This is its advert.'
     : "It sends details, jobs and earnings only to its owner's machines. Its owner marks those with `swarm own add`."
 }

@@ -37,9 +37,9 @@ export class KnownMachines {
     return this.#machines
   }
 
-  /** Without a report, the earlier one stays. */
-  note(peer: PeerId, lastContactAt: number, report: Report | undefined = this.#machines.get(peer)?.report): void {
-    this.#machines.set(peer, { lastContactAt, report })
+  /** What is not given stays as it was. */
+  note(peer: PeerId, seen: KnownMachine): void {
+    this.#machines.set(peer, { ...this.#machines.get(peer), ...seen })
     this.#isChanged = true
     if (this.#machines.size <= MAX_MACHINES) return
     const [oldest] = [...this.#machines].reduce((a, b) => (b[1].lastContactAt < a[1].lastContactAt ? b : a))
@@ -54,11 +54,10 @@ export class KnownMachines {
     await this.#writing.run(async () => {
       if (!this.#isChanged) return
       this.#isChanged = false
-      const lasting = [...this.#machines].filter(([, { report }]) => report?.isTemporary !== true)
       const machines = Object.fromEntries(
-        lasting.map(([peer, { lastContactAt, report }]) => [
+        [...this.#machines].map(([peer, known]) => [
           peer,
-          { lastContactAt, report: report && lastingPart(report) }
+          { ...known, report: known.report && lastingPart(known.report) }
         ])
       )
       await replaceFile(this.#file, JSON.stringify({ network: this.#network, machines }), { mode: 0o600 })

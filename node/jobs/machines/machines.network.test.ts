@@ -1,11 +1,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { saveMembership } from '../../core/config/membership.ts'
 import { keepNetwork, newSecret } from '../../core/networks/networks.ts'
 import { HOUR_MS } from '../../core/text/duration.ts'
 import type { MachineView } from '../machine-schema.ts'
 import type { SwarmNode } from '../node.ts'
 import { needs, type Stage, TestNetwork, unit } from '../running/_network.ts'
+import { readToken } from '../tokens/token.ts'
 
 const GPU = { ...unit, unit: 'gpu:0', model: 'rtx4090', vramMib: 24_000, memoryGb: 24 }
 const VERSIONS = { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
@@ -135,6 +137,39 @@ test('an offline member stays listed across a restart, until it is forgotten or 
   )
   const back = await network.start('gone', 'provider')
   t.is((await rowOf(admin, back.peer)).name, 'gone')
+})
+
+test('small CPU jobs do not make the GPUs look busy', async (t) => {
+  const started = Promise.withResolvers<void>()
+  const done = Promise.withResolvers<number>()
+  t.teardown(() => done.resolve(0))
+  const network = await TestNetwork.create(t, { program: async () => (started.resolve(), await done.promise) })
+  const settings = { units: [GPU, unit], diskMib: 10_000, versions: VERSIONS }
+  const tower = await network.start('tower', 'provider', { settings })
+  await tower.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
+  await started.promise
+  const row = await rowOf(tower, tower.peer)
+  t.deepEqual([row.units.length, row.use, row.details?.jobs.length], [1, { busy: 0 }, 1])
+})
+
+test("a token's machine stays listed after the token has dropped it, and so does a friend's that ran with --for", async (t) => {
+  const network = await TestNetwork.create(t, IDLE, { checkInMs: 200 })
+  const admin = await network.start('admin', 'requester')
+  const { token } = admin.tokens.create({ mine: true, expiresAt: Date.now() + HOUR_MS })
+  mkdirSync(join(network.dir, 'rack'), { mode: 0o700 })
+  saveMembership(join(network.dir, 'rack'), readToken(token)!)
+  const rack = await network.start('rack', 'provider')
+  const anna = await network.start('anna', 'provider', {}, { for: '8h' })
+  await befriend(anna, admin, 'anna')
+  await rowOf(admin, rack.peer, (row) => row.details !== undefined)
+  await rowOf(admin, anna.peer)
+  await stop(network, 'rack')
+  await stop(network, 'anna')
+  const isDropped = (): boolean => admin.tokens.view[0]?.machines.length === 0
+  t.like(await rowOf(admin, rack.peer, (row) => !row.isOnline && isDropped()), { name: 'rack', relation: 'mine' })
+  t.like(await rowOf(admin, anna.peer, (row) => !row.isOnline), { name: 'anna', version: '0.1.0' })
+  await admin.machines.forget(rack.peer)
+  t.is((await admin.machines.list()).length, 2)
 })
 
 test('a damaged file costs only the offline machines', async (t) => {

@@ -8,9 +8,11 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import type { P2p, PeerView } from '../../network/p2p/p2p.ts'
 import type { MemberNames } from '../people/member-names.ts'
 import type { PeopleNode } from '../people/people-node.ts'
+import type { OwnTokens } from '../tokens/own-tokens.ts'
+import { askForReport } from './ask.ts'
+import { DialQueue } from './dial-queue.ts'
 import { type KnownMachines, lastingPart } from './known-machines.ts'
 import { advertReport } from './report.ts'
-import { type Answer, ReportRequests } from './report-requests.ts'
 import { type MachineView, MAX_NAME_CHARS, type Report, ReportSchema } from '../machine-schema.ts'
 
 /** How often connected peers are noted as seen. */
@@ -22,13 +24,14 @@ const LOOKUP_MS = 5_000
 const MAX_ADVERTS = 1024
 /** How long an answer counts while somebody looks at the list, and while nobody does. */
 const FRESH_MS = { online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
-/** A member that stays away for this long leaves the list. Friends and own machines stay. */
-const MEMBER_KEPT_MS = 90 * DAY_MS
+/** A member or a token's machine that stays away for this long leaves the list. */
+const KEPT_MS = 90 * DAY_MS
 
 /** A machine that is still being asked no longer shows an answer of this age. */
 const OVERDUE_MS = 20_000
 const NO_REPORT: Report = { name: '', version: '', units: [], warnings: [] }
 
+type Adverts = ReadonlyMap<PeerId, ResourceAdvert>
 type Relation = MachineView['relation']
 
 export interface MachinesOptions {
@@ -36,6 +39,7 @@ export interface MachinesOptions {
   isPrivate: boolean
   version: string
   people: Pick<PeopleNode, 'contacts' | 'owners' | 'friendWith'>
+  ownTokens: Pick<OwnTokens, 'machines' | 'find'>
   members: Pick<MemberNames, 'all'>
   p2p: Pick<P2p, 'self' | 'peers' | 'lookup'>
   client: Pick<TransferClient, 'service'>
@@ -46,15 +50,15 @@ export interface MachinesOptions {
 export class Machines {
   readonly #options: MachinesOptions
   readonly #closing = new AbortController()
-  readonly #requests: ReportRequests
-  readonly #answers = new Map<PeerId, Answer & { atMono: number }>()
+  /** A dial to an offline machine lasts until its timeout, so those that are probably online do not wait for it. */
+  readonly #dials = { likely: new DialQueue(16), unlikely: new DialQueue(4) }
+  readonly #answers = new Map<PeerId, { isOnline: boolean; atMono: number }>()
   readonly #asking = new Map<PeerId, Promise<void>>()
-  #adverts: { atMono: number; found: Promise<Map<PeerId, ResourceAdvert>> } | undefined
+  #adverts: { atMono: number; found: Promise<Adverts | undefined> } | undefined
   readonly #timers: NodeJS.Timeout[] = []
 
   constructor(options: MachinesOptions) {
     this.#options = options
-    this.#requests = new ReportRequests(options.client, this.#closing.signal)
   }
 
   start(): void {
@@ -81,17 +85,14 @@ export class Machines {
     const order: Relation[] = ['mine', 'friend', 'member']
     return [
       { peer: p2p.self, relation: 'self', isOnline: true, lastContactAt: now(), ...(await ownReport()) },
-      ...others
-        .filter(({ isTemporary, isOnline }) => isTemporary !== true || isOnline)
-        .sort(
-          (a, b) =>
-            order.indexOf(a.relation) - order.indexOf(b.relation) ||
-            a.name.localeCompare(b.name, 'en', { numeric: true })
-        )
+      ...others.sort(
+        (a, b) =>
+          order.indexOf(a.relation) - order.indexOf(b.relation) || a.name.localeCompare(b.name, 'en', { numeric: true })
+      )
     ]
   }
 
-  /** Removes a member from the list until it is seen again. @throws NodeError */
+  /** Removes a member or a token's machine from the list until it is seen again. @throws NodeError */
   async forget(peer: PeerId): Promise<void> {
     const connected = this.#connected()
     const relation = peer === this.#options.p2p.self ? 'self' : this.#relations(connected).get(peer)
@@ -99,7 +100,7 @@ export class Machines {
       throw new NodeError(NodeErrorCode.machineUnknown, `no machine has the peer ID ${peer}; see \`swarm machines\``)
     if (relation === 'self' || connected.has(peer))
       throw new NodeError(NodeErrorCode.machineKept, 'this machine is online; stop its node first, or ban it')
-    if (relation !== 'member')
+    if (this.#contacts().has(peer))
       throw new NodeError(
         NodeErrorCode.machineKept,
         "this machine is yours or a friend's; remove it with `swarm own remove`, `swarm friend remove` or `swarm token revoke`"
@@ -114,33 +115,40 @@ export class Machines {
     const { known, isPrivate, people, p2p } = this.#options
     const connected = this.#connected()
     const listed = [...this.#relations(connected).keys()]
-    const present = listed.filter((peer) => connected.has(peer) || this.#answers.get(peer)?.isOnline === true)
-    const stale = present.filter((peer) => !connected.has(peer) || this.#isOlder(peer, FRESH_MS.online))
-    const asked = stale.map(async (peer) => await this.#ask(peer, true))
+    const stale = listed.filter((peer) => connected.has(peer) && this.#isOlder(peer, FRESH_MS.online))
+    const asked = stale.map(async (peer) => await this.#ask(peer))
 
-    const adverts = isPrivate ? await this.#findAdverts() : new Map<PeerId, ResourceAdvert>()
-    const skipped = new Set([p2p.self, ...present, ...people.contacts.banned])
+    const adverts = isPrivate ? await this.#findAdverts() : undefined
+    const skipped = new Set([p2p.self, ...connected.keys(), ...people.contacts.banned])
     const contactOf = (peer: PeerId): number => known.all.get(peer)?.lastContactAt ?? 0
-    const absent = [...new Set([...listed, ...adverts.keys()])]
-      .filter((peer) => !skipped.has(peer) && this.#isOlder(peer, FRESH_MS.offline))
+    const dialed = [...new Set([...listed, ...(adverts?.keys() ?? [])])]
+      .filter((peer) => !skipped.has(peer))
       .sort((a, b) => contactOf(b) - contactOf(a))
-    await Promise.all([...asked, ...absent.map(async (peer) => await this.#ask(peer, adverts.has(peer)))])
+      .map(async (peer) => await this.#dial(peer, adverts?.has(peer) === true))
+    await Promise.all([...asked, ...dialed])
+  }
+
+  async #dial(peer: PeerId, hasAdvert: boolean): Promise<void> {
+    const wasOnline = this.#answers.get(peer)?.isOnline === true
+    const isDue = (): boolean => wasOnline || this.#isOlder(peer, FRESH_MS.offline)
+    if (!isDue()) return
+    const queue = wasOnline || hasAdvert ? this.#dials.likely : this.#dials.unlikely
+    await queue.run(peer, async () => (isDue() ? await this.#ask(peer) : undefined))
   }
 
   /** Without this, a machine that goes offline before anybody has looked would have no name and no last contact. */
   async #watch(): Promise<void> {
-    const { known, now } = this.#options
+    const { known } = this.#options
     const connected = this.#connected()
     const relations = this.#relations(connected)
     const present = [...connected.keys()].filter((peer) => relations.has(peer))
-    for (const peer of present) known.note(peer, now())
-    for (const [peer, { report }] of known.all)
-      if (!relations.has(peer) || (report?.isTemporary === true && !connected.has(peer))) known.forget(peer)
+    for (const peer of present) this.#note(peer)
+    for (const peer of known.all.keys()) if (!relations.has(peer)) known.forget(peer)
     for (const peer of this.#answers.keys()) if (!relations.has(peer)) this.#answers.delete(peer)
     const due = present.filter((peer) => this.#isOlder(peer, FRESH_MS.unwatched))
     if (due.length === 0) return
     const hasNewcomer = due.some((peer) => known.all.get(peer)?.report === undefined)
-    await Promise.all(due.map(async (peer) => await this.#ask(peer, true)))
+    await Promise.all(due.map(async (peer) => await this.#ask(peer)))
     if (hasNewcomer) await this.#save()
   }
 
@@ -148,69 +156,92 @@ export class Machines {
     return performance.now() - (this.#answers.get(peer)?.atMono ?? -Infinity) > ms
   }
 
-  async #ask(peer: PeerId, isLikelyOnline: boolean): Promise<void> {
-    const asking =
-      this.#asking.get(peer) ?? this.#request(peer, isLikelyOnline).finally(() => this.#asking.delete(peer))
+  async #ask(peer: PeerId): Promise<void> {
+    const asking = this.#asking.get(peer) ?? this.#request(peer).finally(() => this.#asking.delete(peer))
     this.#asking.set(peer, asking)
     await asking
   }
 
-  async #request(peer: PeerId, isLikelyOnline: boolean): Promise<void> {
-    const { known, now } = this.#options
-    const { isOnline, report } = await this.#requests.ask(peer, isLikelyOnline)
-    if (isOnline) known.note(peer, now(), report ?? (await this.#reportOfOldNode(peer)))
-    this.#answers.set(peer, { isOnline, atMono: performance.now() })
+  async #request(peer: PeerId): Promise<void> {
+    const answer = await askForReport(this.#options.client, peer, this.#closing.signal)
+    const sent = typeof answer === 'string' ? undefined : answer
+    const report = answer === 'none' ? await this.#reportFromAdvert(peer) : sent
+    if (answer !== 'offline') this.#note(peer, report)
+    this.#answers.set(peer, { isOnline: answer !== 'offline', atMono: performance.now() })
   }
 
-  /** Its advert, or else the version with which it identifies itself. */
-  async #reportOfOldNode(peer: PeerId): Promise<Report> {
-    const advert = (await this.#findAdverts()).get(peer)
+  #note(peer: PeerId, report?: Report): void {
+    const { known, ownTokens, now } = this.#options
+    const token = ownTokens.machines.find((machine) => machine.peer === peer)?.token
+    known.note(peer, { lastContactAt: now(), ...given({ token, report }) })
+  }
+
+  /** Without an advert, there is still the version with which it identifies itself. Undefined if the lookup has failed. */
+  async #reportFromAdvert(peer: PeerId): Promise<Report | undefined> {
+    const adverts = await this.#findAdverts()
+    if (adverts === undefined) return undefined
+    const advert = adverts.get(peer)
     const advertised = advert && ReportSchema.safeParse(advertReport(advert)).data
     if (advertised !== undefined) return advertised
-    const { name = '', version = '', units = [] } = this.#options.known.all.get(peer)?.report ?? {}
+    const { name, version, units } = this.#options.known.all.get(peer)?.report ?? NO_REPORT
     const identified = /^swarm\/(\S+)/.exec(this.#connected().get(peer)?.agent ?? '')?.[1]?.slice(0, MAX_NAME_CHARS)
-    return { name, version: identified ?? version, units, warnings: [], notOffered: 'no-advert' }
+    return { name, version: identified ?? version, units, warnings: [], notOffered: 'no-advert', isFromAdvert: true }
   }
 
-  async #findAdverts(): Promise<Map<PeerId, ResourceAdvert>> {
-    if (this.#adverts === undefined || performance.now() - this.#adverts.atMono > LOOKUP_MS) {
-      const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(LOOKUP_MS)])
-      const found = this.#options.p2p.lookup(NO_REQUIREMENTS, MAX_ADVERTS, signal).then(
-        ({ candidates }) => new Map(candidates.map(({ peer, advert }) => [peer, advert.body])),
-        () => new Map<PeerId, ResourceAdvert>()
-      )
-      this.#adverts = { atMono: performance.now(), found }
-    }
+  async #findAdverts(): Promise<Adverts | undefined> {
+    if (this.#adverts === undefined || performance.now() - this.#adverts.atMono > LOOKUP_MS)
+      this.#adverts = { atMono: performance.now(), found: this.#lookUp().catch(() => undefined) }
     return await this.#adverts.found
+  }
+
+  async #lookUp(): Promise<Adverts | undefined> {
+    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(LOOKUP_MS)])
+    const { candidates } = await this.#options.p2p.lookup(NO_REQUIREMENTS, MAX_ADVERTS, signal)
+    if (signal.aborted && candidates.length === 0) return undefined
+    return new Map(candidates.map(({ peer, advert }) => [peer, advert.body]))
   }
 
   #connected(): Map<PeerId, PeerView> {
     return new Map(this.#options.p2p.peers().flatMap((view) => (view.connected ? [[view.peer, view]] : [])))
   }
 
+  /** The machines that the owner has chosen, and those that hold a token now. */
+  #contacts(): Map<PeerId, Relation> {
+    const { contacts, owners } = this.#options.people
+    const relations = new Map<PeerId, Relation>()
+    for (const peer of Object.keys(contacts.friends)) relations.set(peer, 'friend')
+    for (const peer of [...contacts.mine, ...owners]) relations.set(peer, 'mine')
+    return relations
+  }
+
   /** The other machines that belong in the list. */
   #relations(connected: ReadonlyMap<PeerId, PeerView>): Map<PeerId, Relation> {
-    const { known, isPrivate, people, p2p, now } = this.#options
-    const { mine, friends, banned } = people.contacts
-    const recent = [...known.all].flatMap(([peer, one]) => (now() - one.lastContactAt < MEMBER_KEPT_MS ? peer : []))
+    const { known, isPrivate, people, ownTokens, p2p, now } = this.#options
     const relations = new Map<PeerId, Relation>()
-    if (isPrivate) for (const peer of [...recent, ...connected.keys()]) relations.set(peer, 'member')
-    for (const peer of Object.keys(friends)) relations.set(peer, 'friend')
-    for (const peer of [...mine, ...people.owners]) relations.set(peer, 'mine')
-    for (const peer of [p2p.self, ...banned]) relations.delete(peer)
+    if (isPrivate) for (const peer of connected.keys()) relations.set(peer, 'member')
+    for (const [peer, { lastContactAt, report, token = '' }] of known.all) {
+      if (report?.isTemporary === true || now() - lastContactAt > KEPT_MS) continue
+      // A token drops its machines soon after they have gone offline.
+      const joinedWith = ownTokens.find(token)
+      if (joinedWith !== undefined) relations.set(peer, joinedWith.mine ? 'mine' : 'friend')
+      else if (isPrivate) relations.set(peer, 'member')
+    }
+    for (const [peer, relation] of this.#contacts()) relations.set(peer, relation)
+    for (const peer of [p2p.self, ...people.contacts.banned]) relations.delete(peer)
     return relations
   }
 
   #view(peer: PeerId, relation: Relation, isConnected: boolean): MachineView {
     const { known, people, members, version } = this.#options
-    const { lastContactAt, report = NO_REPORT } = known.all.get(peer) ?? {}
+    const { lastContactAt, token, report = NO_REPORT } = known.all.get(peer) ?? {}
     const answer = this.#answers.get(peer)
     // A connection outlasts a power cut for a while, so a failed request counts more.
     const isOnline = isConnected ? answer?.isOnline !== false : answer?.isOnline === true && !this.#asking.has(peer)
-    const isOverdue = isOnline && this.#asking.has(peer) && this.#isOlder(peer, OVERDUE_MS)
+    const isOverdue = isOnline && (report === NO_REPORT || (this.#asking.has(peer) && this.#isOlder(peer, OVERDUE_MS)))
     return {
       peer,
       relation,
+      ...(token !== undefined && relation !== 'member' && { friend: `you (${token})` }),
       ...people.friendWith(peer),
       isOnline,
       ...given({ lastContactAt }),

@@ -1,4 +1,5 @@
 /** What this machine tells another about itself. Everything that leaves for the list of machines is chosen here. */
+import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerId, ResourceAdvert, UnitOffer } from '../../../protocol/messages/messages.ts'
 import { monthOf } from '../../../protocol/payment/money.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
@@ -31,6 +32,8 @@ export const SHARED_ALERTS = [
   'newer-version'
 ] as const satisfies RuleName[]
 
+const CPU_MODEL = 'cpu'
+
 export interface OwnState {
   status: NodeStatus
   /** The settings in force, which may admit fewer peers than those that the owner has chosen. */
@@ -50,7 +53,7 @@ export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): R
   return {
     name: status.name.slice(0, MAX_NAME_CHARS),
     version: status.version,
-    units: settings.offering ? unitsOf(settings.units) : [],
+    units: settings.offering ? gpusOrCpu(unitsOf(settings.units)) : [],
     warnings: [],
     ...(settings.offering && isAllowed ? { price: priceFor(live, status.peer, to) } : { notOffered: refusal }),
     ...(isTemporary && { isTemporary })
@@ -82,7 +85,7 @@ export function ownerReport(own: OwnState, to: PeerId, earnings: Earnings, nowAt
 /** For releases up to 0.5.0, which send no report. */
 export function advertReport(advert: ResourceAdvert): Report {
   const { name, versions, units, freeUnits, priceMicroPerGpuHour, payment, notes } = advert
-  const money = payment && { currency: payment.currency, isListPrice: true as const }
+  const money = payment && { currency: payment.currency }
   return {
     name: name.slice(0, MAX_NAME_CHARS),
     version: versions.swarm.slice(0, MAX_NAME_CHARS),
@@ -90,6 +93,7 @@ export function advertReport(advert: ResourceAdvert): Report {
     use: { busy: Math.max(0, units.length - freeUnits) },
     warnings: [],
     price: { microPerHour: priceMicroPerGpuHour, ...money },
+    isFromAdvert: true,
     ...(POOL_OF_NOTE in notes && { isTemporary: true as const })
   }
 }
@@ -107,15 +111,24 @@ function unitsOf(units: readonly UnitOffer[]): Report['units'] {
 
 /** Withheld GPUs count too: the advert names them in a note. */
 function allUnits({ settings: { units, withheld = [] } }: ProviderView): Report['units'] {
-  return [...unitsOf(units), ...withheld.map(({ model }) => ({ model, memoryGb: 0, claimed: false }))]
+  return gpusOrCpu([...unitsOf(units), ...withheld.map(({ model }) => ({ model, memoryGb: 0, claimed: false }))])
+}
+
+function gpusOrCpu(units: Report['units']): Report['units'] {
+  const gpus = units.filter(({ model }) => model !== CPU_MODEL)
+  return gpus.length === 0 ? units : gpus
 }
 
 /** Only the meters of leases count, so the owner's own programs stay unseen. */
-function useOf({ leases }: ProviderView): NonNullable<Report['use']> {
-  const busy = new Set(leases.flatMap(({ units }) => units.map(({ unit }) => unit)))
-  const meters = leases.flatMap(({ usage = [] }) =>
-    usage.filter(({ unit, model }) => model !== 'cpu' && busy.has(unit))
-  )
+function useOf(provider: ProviderView): NonNullable<Report['use']> {
+  const { leases } = provider
+  const models = new Set(allUnits(provider).map(({ model }) => model))
+  const leased = leases.flatMap(({ units }) => units).filter(({ model }) => models.has(model))
+  // Small jobs share the CPU.
+  const busy = new Set(leased.map(({ unit }) => wholeUnitOf(unit)))
+  const meters = leases
+    .flatMap(({ usage = [] }) => usage)
+    .filter(({ unit, model }) => model !== CPU_MODEL && busy.has(unit))
   const levels = meters.flatMap(({ now }) => now.utilisationPct ?? [])
   if (levels.length === 0) return { busy: busy.size }
   const mean = levels.reduce((sum, level) => sum + level, 0) / levels.length

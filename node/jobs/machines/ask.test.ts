@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
 import test from 'ava'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
-import { type Answer, ReportRequests } from './report-requests.ts'
+import { type Answer, askForReport } from './ask.ts'
 
 const REPORT = { name: 'Büro-🖥', version: '0.6.0', units: [], warnings: ['a-later-code'] }
 
@@ -15,11 +15,11 @@ async function answerTo(sent: string | Error): Promise<Answer> {
     setImmediate(() => connection.end(bytes.subarray(11)))
     return connection
   }
-  return await new ReportRequests({ service }, new AbortController().signal).ask('peer', true)
+  return await askForReport({ service }, 'peer', new AbortController().signal)
 }
 
 test('a report arrives whole, without the fields of later versions', async (t) => {
-  t.deepEqual(await answerTo(JSON.stringify({ ...REPORT, later: 1 })), { isOnline: true, report: REPORT })
+  t.deepEqual(await answerTo(JSON.stringify({ ...REPORT, later: 1 })), REPORT)
 })
 
 test('a report beyond the limits is dropped, and its machine is online', async (t) => {
@@ -32,13 +32,11 @@ test('a report beyond the limits is dropped, and its machine is online', async (
     { ...REPORT, price: { microPerHour: -1 } },
     null
   ]
-  for (const report of reports) {
-    const answer = await answerTo(JSON.stringify(report))
-    t.like(answer, { isOnline: true, report: undefined })
-  }
+  for (const report of reports) t.is(await answerTo(JSON.stringify(report)), 'none')
 })
 
 test('a refusal shows that a machine is online', async (t) => {
-  t.true((await answerTo(new TransferError(TransferErrorCode.refused, 'no'))).isOnline)
-  t.false((await answerTo(new TransferError(TransferErrorCode.unreachable, 'no'))).isOnline)
+  t.is(await answerTo(new TransferError(TransferErrorCode.refused, 'no')), 'none')
+  t.is(await answerTo(new TransferError(TransferErrorCode.busy, 'no')), 'busy')
+  t.is(await answerTo(new TransferError(TransferErrorCode.unreachable, 'no')), 'offline')
 })

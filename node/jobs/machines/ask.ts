@@ -1,0 +1,33 @@
+/** Asks another machine for its report. */
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { TransferClient } from '../../files/transfer/client.ts'
+import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
+import { type Report, ReportSchema } from '../machine-schema.ts'
+import { readOneLine } from '../people/one-line.ts'
+import { REPORT_KEY } from './reporter.ts'
+
+const ANSWER_MS = 8_000
+const MAX_REPORT_CHARS = 512 * 1024
+
+/** `none`: it sends this node no valid report, like releases up to 0.5.0. `busy`: it may next time. */
+export type Answer = Report | 'none' | 'busy' | 'offline'
+
+export async function askForReport(
+  client: Pick<TransferClient, 'service'>,
+  peer: PeerId,
+  stop: AbortSignal
+): Promise<Answer> {
+  const signal = AbortSignal.any([stop, AbortSignal.timeout(ANSWER_MS)])
+  try {
+    signal.throwIfAborted()
+    const connection = await client.service(peer, REPORT_KEY, signal)
+    connection.on('error', () => {}).setEncoding('utf8')
+    const line = await readOneLine(connection, signal, MAX_REPORT_CHARS).finally(() => connection.destroy())
+    return ReportSchema.safeParse(line).data ?? 'none'
+  } catch (error) {
+    if (error instanceof SyntaxError) return 'none'
+    const code = error instanceof TransferError ? error.code : undefined
+    if (code === TransferErrorCode.busy) return 'busy'
+    return code === TransferErrorCode.refused || code === TransferErrorCode.badRequest ? 'none' : 'offline'
+  }
+}
