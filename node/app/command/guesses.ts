@@ -6,8 +6,9 @@ import { UsageError } from './errors.ts'
 export const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   ps: ['list', 'ls', 'jobs list', 'jobs ls', 'jobs'],
   cancel: ['kill', 'jobs cancel'],
+  logs: ['jobs logs'],
   'job stop': ['job cancel', 'job kill'],
-  'job show': ['show', 'job status'],
+  'job show': ['show', 'job status', 'jobs show'],
   'job result': ['result', 'results', 'job results'],
   friends: ['friend list', 'friend ls', 'friends list'],
   'friend remove': ['friends remove'],

@@ -35,7 +35,7 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string, limitUnit
   [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
-    'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image, or ask its owner to free disk space or raise --blob-cache-mib',
+    'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image, or ask its owner to free disk space or raise --blob-cache',
   [RefusalCode.environment]: () =>
     'does not install requirements, or not from the index they specify; remove --requirements or the index line',
   [RefusalCode.hub]: () =>

@@ -73,6 +73,16 @@ export function givenFlags(command: ParsedCommand): Record<string, unknown> {
   return given
 }
 
+/** Some settings read a bare number as milliseconds, as they were released. Somebody who types one may mean seconds. */
+export function bareTimeWarnings(typed: Readonly<Record<string, unknown>>): string[] {
+  return CONFIG_KEYS.flatMap((key) => {
+    const text = typed[key]
+    const isBare = typeof text === 'string' && /^[\d.]+$/.test(text) && Number(text) !== 0
+    if (!isBare || settingOf(key).kind.placeholder !== 'TIME' || keyFlagOf(key) !== flagOf(key)) return []
+    return `${nameOf(key)} ${text} means ${text} milliseconds; for seconds, write ${text}s`
+  })
+}
+
 /** The default, in words that are true on every machine. */
 export function defaultText(key: ConfigKey): string {
   const setting = settingOf(key)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { patchConfigFile, readConfigFile } from './file.ts'
 import { resolveConfig } from './load.ts'
-import { addUnit, listConfig } from './options.ts'
+import { addUnit, bareTimeWarnings, listConfig } from './options.ts'
 import { parseWithUnit, settingOf } from './setting.ts'
 import { CONFIG_KEYS, type ConfigKey, nameOf, variableOf } from './table.ts'
 
@@ -47,6 +47,12 @@ for (const key of QUANTITIES) {
     }
   })
 }
+
+test('a bare number that is read as milliseconds gets a warning, unless the name says so', (t) => {
+  t.deepEqual(bareTimeWarnings({ maxGrace: '30', overtime: '10m', for: '0', maxTermMs: '600', cpus: '4' }), [
+    'max-grace 30 means 30 milliseconds; for seconds, write 30s'
+  ])
+})
 
 test('0 needs no unit', (t) => {
   t.is(parseWithUnit('volumeMib', '0', 'typed'), 0)

@@ -111,7 +111,7 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
         <Figure
           name="Replicas"
           value={String(replicas.filter((each) => each.state === 'ready').length)}
-          more={`of ${wanted}`}
+          more={`of ${wanted + (service.overBudget ?? 0)}`}
         />
       </div>
       <Table

@@ -9,6 +9,7 @@ import {
   resolveConfig,
   variableOf
 } from '../../../core/config/index.ts'
+import { bareTimeWarnings } from '../../../core/config/options.ts'
 import { hasRootSettings } from '../../../core/config/root-settings.ts'
 import { parseSetting, parseWithUnit } from '../../../core/config/setting.ts'
 import { CONSENT } from '../../../core/offering/sandbox.ts'
@@ -38,6 +39,7 @@ export async function saveSetting({ args: [name = '', text], flags, env, output 
   }
   patchConfigFile(file, { [key]: value })
   if (key === 'sandbox' && value !== undefined && value !== 'full') for (const line of CONSENT) err.line(line)
+  for (const warning of bareTimeWarnings({ [key]: text })) warn(err, warning)
   if (sources[key] === 'environment') warn(err, `${variableOf(key)} is set, and takes precedence`)
   if (key === 'monthlyLimit') warn(err, 'to change the limit of a running node, use `swarm limit`')
   if (output.json) return printJson(output, { key, file })

@@ -29,6 +29,8 @@ const USUAL_TERM_MS = 7 * DAY_MS
 export async function inviteFriend(invocation: Invocation<{ expires?: string }>): Promise<void> {
   const { flags, args, output } = invocation
   const [name = ''] = args
+  if (/^swarm(:|-(friend|token)-)/.test(name))
+    throw new UsageError('this is an invitation, not a name', 'to accept it: swarm join INVITATION')
   checkFriendName(name)
   const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
   const expiresAt = Date.now() + termMs

@@ -30,7 +30,8 @@ export const listServices = asking((client) => client.services.$get()).telling((
       {
         head: 'REPLICAS',
         right: true,
-        cell: ({ replicas, wanted }) => `${replicas.filter(({ state }) => state === 'ready').length}/${wanted}`
+        cell: ({ replicas, wanted, overBudget = 0 }) =>
+          `${replicas.filter(({ state }) => state === 'ready').length}/${wanted + overBudget}`
       },
       {
         head: 'IN FLIGHT',

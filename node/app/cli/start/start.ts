@@ -1,5 +1,6 @@
 /** `swarm start`: a node in this terminal, or with `--detach` in the background. */
 import { type Config, givenFlags, loadConfig } from '../../../core/config/index.ts'
+import { bareTimeWarnings } from '../../../core/config/options.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import { FIRST_START, firstStartAt } from '../../../core/offering/lifetime.ts'
 import { resumeStart, type Start } from '../../daemon/confined-start.ts'
@@ -43,7 +44,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   const given = { ...givenFlags(command), dataDir: flags.dataDir, apiSocket: flags.apiSocket }
   let loaded = loadConfig(given, env)
   const { config, warnings } = loaded
-  for (const warning of warnings) warn(output.err, warning)
+  for (const warning of [...bareTimeWarnings(given), ...warnings]) warn(output.err, warning)
   if (flags.dryRun === true) {
     const { previewOffer, printOffer } = await import('./offer.ts')
     printOffer(output, config, await previewOffer(loaded, env))

@@ -31,7 +31,7 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
   printNotices(output.json ? output.err : output.out, changes)
   if (changes.some(isNotice) && !(await agrees(invocation))) {
     output.err.line(`nothing was changed; the version is still ${from}`)
-    return ExitCode.ok
+    return ExitCode.stopped
   }
   await prepared.install()
   const to = await versionIn(source)
@@ -44,7 +44,7 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
 
 /** Scripts are not asked. */
 async function agrees({ flags, output }: Invocation<RestartFlags>): Promise<boolean> {
-  if (flags.yes === true || flags.drain === true || !canAsk(output)) return true
+  if (flags.yes === true || !canAsk(output)) return true
   return await askYesNo(output.err, 'Update now?', true, new AbortController().signal, true)
 }
 
