@@ -9,7 +9,11 @@ import { createShownNode } from '../node/app/dashboard/_shown-node.ts'
 import { LAUNCH, showPage, VIEWS } from '../node/app/dashboard/_shown-dashboard.ts'
 import { ROOT } from './root.ts'
 
-const README_VIEWS: Readonly<Record<string, string>> = { home: '', job: 'jobs/j-0000000000000000' }
+const README_VIEWS: Readonly<Record<string, string>> = {
+  home: '',
+  job: 'jobs/j-0000000000000000',
+  machines: 'machines'
+}
 /** Curves and names are drawn once the first answers are there. */
 const DRAWN_MS = 700
 
@@ -65,6 +69,7 @@ async function takePictures(pictures: readonly Picture[]): Promise<void> {
 const [folder] = process.argv.slice(2)
 const ofReadme = Object.entries(README_VIEWS).map(([name, view]) => ({
   view,
-  file: join(ROOT, 'docs', `dashboard-${name}.png`)
+  file: join(ROOT, 'docs', `dashboard-${name}.png`),
+  size: { width: 1280, height: view === 'machines' ? 640 : 860 }
 }))
 await takePictures(folder === undefined ? ofReadme : everything(folder))

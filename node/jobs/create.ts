@@ -194,10 +194,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ownTokens,
     isBanned,
     async state() {
-      const node = await assembled.promise
-      const status = await node.status(INSTALLED_FRESH_MS)
-      const isGuest = made.projectKey !== undefined
-      return { status, live: stateOf().provider.live, notOffered: node.provider.notOfferedCode, isGuest }
+      const status = await (await assembled.promise).status(INSTALLED_FRESH_MS)
+      return { status, live: stateOf().provider.live, isGuest: made.projectKey !== undefined }
     },
     earnings: async () => await (await assembled.promise).bills.earnings(),
     now

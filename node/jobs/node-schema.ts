@@ -81,6 +81,7 @@ export const ProviderSchema = z.object({
     .optional()
     .describe('stronger sandboxes that do not work here, strongest first'),
   notOffered: z.string().optional().describe('why this machine is not offered'),
+  notOfferedCode: z.string().optional().describe('the same as a code, such as `disabled`, `paused` or `disk-full`'),
   isOwnerOnly: z
     .boolean()
     .optional()

@@ -28,7 +28,7 @@ const VIEWS: readonly [View, ...View[]] = [
   { path: 'jobs', title: 'Jobs', icon: 'M4 6h16M4 12h16M4 18h10', show: Jobs },
   { path: 'run', title: 'Run', icon: 'M7 4l12 8-12 8z', show: Run, isOnlyHere: true },
   { path: 'studies', title: 'Studies', icon: 'M4 20V4M4 20h16M8 15l4-5 3 3 5-7', show: Studies },
-  { path: 'services', title: 'Services', icon: 'M4 5h16v11H9l-5 4z', show: Services, isOnlyHere: true },
+  { path: 'services', title: 'Services', icon: 'M4 5h16v11H9l-5 4z', show: Services },
   { path: 'data', title: 'Data', icon: 'M4 6h6l2 2h8v11H4z', show: Data },
   { path: 'machines', title: 'Machines', icon: 'M4 5h16v6H4zM4 13h16v6H4zM7.5 8h.01M7.5 16h.01', show: Machines },
   {

@@ -1670,6 +1670,8 @@ export interface ProviderState {
     | undefined
   /** why this machine is not offered */
   notOffered?: string | undefined
+  /** the same as a code, such as `disabled`, `paused` or `disk-full` */
+  notOfferedCode?: string | undefined
   /** it serves only its owner, who has yet to confirm its recovery from a damaged file */
   isOwnerOnly?: boolean | undefined
   /** set while it is paused or outside its hours */

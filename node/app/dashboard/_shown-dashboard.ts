@@ -21,6 +21,8 @@ export const VIEWS = [
   'studies',
   'data',
   'services',
+  'machines',
+  'machines/tower',
   'network'
 ]
 

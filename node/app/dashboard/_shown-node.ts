@@ -7,6 +7,7 @@ import type { JobView, ReceiptView } from '../../jobs/job.ts'
 import type { Report } from '../../jobs/history/reports.ts'
 import { createNodeDouble, type NodeDouble } from '../http/_node-double.ts'
 import { jobOf, OTHER, SELF, statusOf } from '../http/_samples.ts'
+import { shownMachines } from './_shown-machines.ts'
 import { DELETION_STATES } from '../../jobs/audit/schema.ts'
 
 const HOUR_MS = 3_600_000
@@ -127,6 +128,7 @@ export function createShownNode({ theirText, jobs = 24, providers = 9 }: Shown =
     meter('cpu', 'cpu', 65_536, -1)
   ]
   node.state.receipts = receiptsOf(new Date().getDate())
+  node.machines.list = async () => shownMachines(theirText)
   node.bills.earnings = async () => EARNINGS
   node.state.people = {
     friends: [

@@ -80,7 +80,7 @@ for (const colours of ['light', 'dark'] as const)
 
 test(`${NEEDS_BROWSER} a node with nothing to show says what to do`, async (t) => {
   const { page, faults } = await open(t, createNodeDouble(), true)
-  for (const view of ['', 'jobs', 'studies', 'services', 'network']) {
+  for (const view of ['', 'jobs', 'studies', 'services', 'machines', 'network']) {
     await go(page, view)
     const isTold = async (): Promise<void> => await page.locator('.empty').first().waitFor()
     await t.notThrowsAsync(isTold, `#/${view}`)
@@ -127,6 +127,7 @@ test(`${NEEDS_BROWSER} what peers write is text`, async (t) => {
   for (const [view, places] of [
     ['', 1],
     ['jobs/j-0000000000000000', 2],
+    ['machines/tower', 2],
     ['network', 1]
   ] as const) {
     await go(page, view)

@@ -38,8 +38,6 @@ export interface OwnState {
   status: NodeStatus
   /** The settings in force, which may admit fewer peers than those that the owner has chosen. */
   live: ProviderLive
-  /** Why the machine is not offered, as a code. */
-  notOffered: string | undefined
   /** It works for a CI project. */
   isGuest: boolean
 }
@@ -62,7 +60,8 @@ export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): R
 
 /** Adds Swarm's own use of the units, and fixed codes. The hardware of a machine that is never offered stays private. */
 export function sharedReport(own: OwnState, to: PeerId): Report {
-  const { status, live, notOffered } = own
+  const { status, live } = own
+  const notOffered = status.provider.notOfferedCode
   const report = publicReport(own, to)
   const alerts = new Set(status.alerts?.map(({ rule }) => rule))
   const warnings = SHARED_ALERTS.filter((rule) => alerts.has(rule))

@@ -22,7 +22,7 @@ import type { NodeParts } from './parts.ts'
 import { cacheRoomMib, type HostingChange } from './host/settings.ts'
 import { queueViews } from '../hosted/queue-view.ts'
 import { leaseViews } from './views.ts'
-import { type NotOfferedCode, type WhyNot, whyNotOffered } from './why-not-offered.ts'
+import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
@@ -66,7 +66,7 @@ export class ProviderSide implements Provider {
 
   view(): ProviderView {
     const { state } = this.#parts.interpreter
-    const { reason, closed } = this.#whyNot(this.#settings)
+    const { reason, code, closed } = this.#whyNot(this.#settings)
     const { imageSpace, host } = this.#parts.hosting
     const notOffered = reason === '' ? undefined : reason
     const hours = this.#times.hours === '' ? undefined : this.#times.hours
@@ -96,6 +96,7 @@ export class ProviderSide implements Provider {
         pool: this.#parts.poolRole?.about.pool,
         unavailable: host.rejected?.length === 0 ? undefined : host.rejected,
         notOffered,
+        notOfferedCode: code,
         closed,
         hours,
         isOwnerOnly: this.#isOwnerOnly || undefined
@@ -214,10 +215,6 @@ export class ProviderSide implements Provider {
     await hosting.retry()
     const found = await hosting.settings()
     this.#settings = { ...this.#settings, ...found }
-  }
-
-  get notOfferedCode(): NotOfferedCode | undefined {
-    return this.#whyNot(this.#settings).code
   }
 
   #whyNot(settings: ProviderSettings): WhyNot {

@@ -16,8 +16,8 @@ export function onlySubmits(provider: ProviderView): boolean {
   return isDisabled(provider) || settings.runtimeMissing !== ''
 }
 
-function isDisabled({ notOffered = '' }: ProviderView): boolean {
-  return notOffered.startsWith('offering is disabled')
+function isDisabled({ notOfferedCode }: ProviderView): boolean {
+  return notOfferedCode === 'disabled'
 }
 
 export function Offer({ status }: { status: NodeStatus }): JSX.Element {

@@ -47,16 +47,12 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
       {(machines.length >= SEARCH_FROM || search !== '') && <Field label="Search" onInput={setSearch} />}
       <Table
         label="Machines"
-        heads={['Machine', 'State', 'Warnings', 'Last contact', 'Version', 'GPUs', 'In use', 'Your price/h']}
+        heads={['Machine', 'Owner', 'State', 'Warnings', 'Last contact', 'Version', 'GPUs', 'In use', 'Your price/h']}
         rows={shown.map((machine) => [
-          <>
-            <a href={`#/machines/${machine.peer}`}>
-              <Theirs>{text.machineName(machine)}</Theirs>
-            </a>{' '}
-            <span class="muted">
-              <Theirs>{text.ownerText(machine)}</Theirs>
-            </span>
-          </>,
+          <a href={`#/machines/${machine.peer}`}>
+            <Theirs>{text.machineName(machine)}</Theirs>
+          </a>,
+          <Theirs>{text.ownerText(machine)}</Theirs>,
           <MachineState machine={machine} />,
           machine.warnings.length === 0
             ? '–'
