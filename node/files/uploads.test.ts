@@ -1,6 +1,6 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, utimesSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import test from 'ava'
 import { Uploads } from './uploads.ts'
 
@@ -63,4 +63,6 @@ test('kept folders survive a restart, and the oldest make room', async (t) => {
     kept.filter((folder) => !existsSync(join(folder, 'main.py'))),
     kept.slice(0, 1)
   )
+  await restarted.remove(basename(kept[1] ?? ''))
+  t.false(existsSync(kept[1] ?? ''))
 })

@@ -113,11 +113,7 @@ export class Uploads {
     for (const [at, { mark, bytes }] of kept.sort((a, b) => b.keptAt - a.keptAt).entries()) {
       total += bytes
       if (at < MOST_KEPT && total <= MOST_BYTES) continue
-      await rm(mark, { force: true })
-      // A job must not run again with a part of its files.
-      const removed = `${mark}.removed`
-      await rename(mark.slice(0, -KEPT.length), removed).catch(() => {})
-      await rm(removed, { recursive: true, force: true })
+      await removeKept(mark)
     }
   }
 
@@ -129,7 +125,7 @@ export class Uploads {
 
   async remove(id: string): Promise<void> {
     const upload = this.#open.get(id)
-    if (upload === undefined) return
+    if (upload === undefined) return await removeKept(join(this.#root, `${id}${KEPT}`))
     clearTimeout(upload.timer)
     this.#open.delete(id)
     await rm(join(this.#root, id), { recursive: true, force: true })
@@ -145,6 +141,14 @@ export class Uploads {
       throw new SwarmError('UploadError', 'ERR_UPLOAD_GONE', 'this upload no longer exists: drop the directory again')
     return upload
   }
+}
+
+async function removeKept(mark: string): Promise<void> {
+  await rm(mark, { force: true })
+  // A job must not run again with a part of its files.
+  const removed = `${mark}.removed`
+  await rename(mark.slice(0, -KEPT.length), removed).catch(() => {})
+  await rm(removed, { recursive: true, force: true })
 }
 
 function tooLarge(): SwarmError {

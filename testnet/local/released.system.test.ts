@@ -227,8 +227,7 @@ const listedByAdvert: Check = async (t, { stage, from, to }) => {
   const { peer } = JSON.parse((await stage.swarm(to, 'status', '--json')).stdout)
   t.is((await stage.swarm(from, 'own', 'add', peer)).code, 0)
   const isListed = async (): Promise<true | undefined> =>
-    /you +advertised +now +0\.4\.0 +CPU +\d of 1 .* outdated$/m.test((await stage.swarm(from, 'machines')).stdout) ||
-    undefined
+    /you +online +now +0\.4\.0 +CPU .* outdated$/m.test((await stage.swarm(from, 'machines')).stdout) || undefined
   await until('the node of the release to be listed', isListed, TIMEOUT_MS)
 }
 

@@ -2,7 +2,7 @@
 
 /** A program and its requirements: the fields of a job file. */
 export interface JobFields {
-  /** job name (default: its script, or else its program) */
+  /** job name (default: the program's name) */
   name?: string | undefined
   /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined

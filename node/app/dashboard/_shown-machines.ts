@@ -41,7 +41,13 @@ export function shownMachines(theirText?: string): MachineView[] {
     machine('ws-1', '2 l40s 48', { price, use: { busy: 1, utilisationPct: 74 } }),
     machine('ws-2', '2 l40s 48', { price, notOffered: 'disk-full' }),
     machine('ws-3', '2 l40s 48', { price, isOnline: false, use: undefined, lastContactAt: Date.now() - 3 * 3_600_000 }),
-    machine('ws-4', '2 l40s 48', { price, version: '0.4.0', isFromAdvert: true, warnings: ['outdated'] }),
+    machine('ws-4', '2 l40s 48', {
+      price,
+      version: '0.4.0',
+      isFromAdvert: true,
+      use: undefined,
+      warnings: ['outdated']
+    }),
     machine('ws-5', '2 l40s 48', { price })
   ]
 }

@@ -69,7 +69,7 @@ export function stateText({ isOnline, notOffered, use, units, isFromAdvert }: Ma
   if (!isOnline) return 'offline'
   if (notOffered !== undefined) return NOT_OFFERED.get(notOffered) ?? notOffered
   if (use !== undefined && use.busy > 0 && use.busy >= units.length) return 'in use'
-  return isFromAdvert === true ? 'advertised' : 'available'
+  return isFromAdvert === true ? 'online' : 'available'
 }
 
 export function lookOf({ isOnline, notOffered }: MachineView): 'good' | 'rest' | 'bad' {

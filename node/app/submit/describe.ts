@@ -66,7 +66,7 @@ function withOriginals(job: Submission, { convertedFrom }: JobOptions): Submissi
   }
 }
 
-/** A shell line such as `python train.py --resume` can be named like the job whose result it reads. */
+/** A shell line is named after its last path, which can be the dataset `$SWARM_DATA/train` of `job:train`. */
 function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission): string[] {
   if (fields.name !== undefined || command[1] !== '-c' || !data.some(({ path }) => path === jobAddress(name))) return []
   return [`this job is named ${name} too, so ${jobAddress(name)} will mean it from now on: choose a name with --name`]

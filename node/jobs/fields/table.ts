@@ -238,10 +238,7 @@ export const DEFAULT_TERM = `${DEFAULT_TERM_MS / HOUR_MS}h`
 
 /** Every field by the name of its flag (`maxPrice`: `--max-price`). */
 export const JOB_FIELDS = {
-  name: field(kinds.jobName, 'job name (default: its script, or else its program)', {
-    topic: 'common',
-    not: ['study', 'service']
-  }),
+  name: field(kinds.jobName, "job name (default: the program's name)", { topic: 'common', not: ['study', 'service'] }),
   command: field(kinds.command, 'program and arguments; a string is split on spaces, except inside quotes', {
     page: '#command-syntax'
   }),

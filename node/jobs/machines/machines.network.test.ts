@@ -72,7 +72,7 @@ test('the owner gets details, a friend gets the use, and a stranger gets nothing
   t.like(asFriend, { name: 'tower', version: '0.1.0', details: undefined })
   t.false(JSON.stringify(asFriend).includes('secret-plan'))
 
-  await tower.provider.pause()
+  tower.provider.pause()
   t.like(await rowOf(anna, tower.peer, (row) => row.notOffered !== undefined), { notOffered: 'paused' })
   const asStranger = await rowOf(stranger, tower.peer, (row) => row.notOffered === 'no-advert')
   t.like(asStranger, { use: undefined, details: undefined })

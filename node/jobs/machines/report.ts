@@ -81,15 +81,14 @@ export function ownerReport(own: OwnState, to: PeerId, earnings: Earnings, nowAt
   return { ...sharedReport(own, to), units: allUnits(status.provider), details: detailsOf(status, earnings, nowAt) }
 }
 
-/** For releases up to 0.5.0, which send no report. */
+/** For releases up to 0.5.0, which send no report. An advert is too old to say what is in use. */
 export function advertReport(advert: ResourceAdvert): Report {
-  const { name, versions, units, freeUnits, priceMicroPerGpuHour, payment, notes } = advert
+  const { name, versions, units, priceMicroPerGpuHour, payment, notes } = advert
   const money = payment && { currency: payment.currency }
   return {
     name: name.slice(0, MAX_NAME_CHARS),
     version: versions.swarm.slice(0, MAX_NAME_CHARS),
-    units: unitsOf(units),
-    use: { busy: Math.max(0, units.length - freeUnits) },
+    units: gpusOrCpu(unitsOf(units)),
     warnings: [],
     price: { microPerHour: priceMicroPerGpuHour, ...money },
     isFromAdvert: true,

@@ -36,9 +36,13 @@ export function Finetune(): JSX.Element {
   )
 }
 
+/** Asking for the price again does not upload the same file again. */
+const uploads = new WeakMap<File, string>()
+
 async function quoted(flags: object, form: FormData): Promise<Offer> {
   const file = form.get('examples') as File
-  const id = await upload([{ path: file.name, file }], () => {})
+  const id = uploads.get(file) ?? (await upload([{ path: file.name, file }], () => {}))
+  uploads.set(file, id)
   const request = { ...flags, file: file.name }
   const quote = await ask<Quote>('POST', `uploads/${id}/finetune/quote`, request)
   const start = async (): Promise<void> =>

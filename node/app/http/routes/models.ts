@@ -60,7 +60,8 @@ export function modelRoutes(context: ApiContext) {
       using scratch = await scratchFolder()
       const { job, notes, warnings } = await trainingOf(context, uploads.folder(id), asked, scratch, signal)
       const submitted = await submitJob(node, { ...job, prices: asked.prices }, signal, notes)
-      await uploads.remove(id)
+      // `swarm finetune --resume` reads the examples again.
+      await uploads.keep(id)
       return c.json({ ...submitted, warnings }, 201)
     })
 }

@@ -1,7 +1,7 @@
 /** Checks the working directory and the command of a job before anything is sent, and derives the job's name from them. */
 import { existsSync, statSync } from 'node:fs'
 import { basename, extname, isAbsolute, join, relative, resolve } from 'node:path'
-import { asJobName, programName } from '../job-name.ts'
+import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { withShipped } from '../../../core/installation.ts'
 import { isMpiLauncher } from '../../../lease/mpi/command.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
@@ -78,17 +78,23 @@ function operand([interpreter = '', ...args]: readonly string[]): string | undef
   return undefined
 }
 
-/** The default name of a job: `train` for `python src/train.py`. */
+/** The default name of a job. An argument that is a number names nothing, so `sleep 600` is `sleep`. */
 export function jobName(command: readonly string[], entry: string): string {
-  return entry === '' && !isMpiLauncher(command) ? programName(command) : workloadName(command, entry)
+  const name = workloadName(command, entry)
+  const isNumber = entry === '' && !isMpiLauncher(command) && /^\d/.test(name)
+  return isNumber ? workloadName(command.slice(0, 1), '') : name
 }
 
-/** The default name of a map or service. It must stay as it is: by it, the same command finds its earlier run. */
+/** `train` for `python src/train.py`. It must not change: `job:NAME` and repeated maps find earlier runs by it. */
 export function workloadName(command: readonly string[], entry: string): string {
   const file = isMpiLauncher(command) ? launchedProgram(command) : entry
   const words =
     file === '' ? command.filter((word) => !word.startsWith('-')).slice(0, 2) : [basename(file, extname(file))]
-  return asJobName(basename(words.at(-1) ?? ''))
+  const name = basename(words.at(-1) ?? '')
+    .normalize()
+    .replaceAll(/[^\p{L}\p{M}\p{N}._-]+/gu, '-')
+    .replace(/^[^\p{L}\p{N}]+/u, '')
+  return JOB_FIELDS.name.kind.read?.(name.slice(0, 32)) ?? 'job'
 }
 
 /** The launcher's first argument that is not an option, an option's value or an interpreter. Otherwise the launcher. */

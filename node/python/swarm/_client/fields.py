@@ -12,7 +12,7 @@ Time = Union[str, timedelta]
 
 
 class Fields(TypedDict, total=False):
-    # job name (default: its script, or else its program)
+    # job name (default: the program's name)
     name: str
     # number of providers (default: 1)
     nodes: int
