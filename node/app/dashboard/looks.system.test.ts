@@ -118,7 +118,9 @@ test(`${NEEDS_BROWSER} after a run from the form, the job's page names what was 
   await go(page, 'run')
   const file = { name: 'train.py', mimeType: 'text/plain', buffer: Buffer.from('import numpy') }
   await page.getByLabel('File', { exact: true }).setInputFiles(file)
+  const submitted = page.waitForRequest(/\/uploads\/u\/run/)
   await page.getByRole('button', { name: 'Run', exact: true }).click()
+  t.like(JSON.parse((await submitted).postData() ?? ''), { flags: { wait: '12h' } })
   t.is(await page.getByText(/^Left out/).innerText(), 'Left out setup.py: Swarm does not read its dependencies')
 })
 

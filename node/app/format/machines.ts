@@ -72,9 +72,9 @@ export function stateText({ isOnline, notOffered, use, units, isFromAdvert }: Ma
   return isFromAdvert === true ? 'online' : 'available'
 }
 
-export function lookOf({ isOnline, notOffered }: MachineView): 'good' | 'rest' | 'bad' {
+export function lookOf({ isOnline, notOffered, isFromAdvert }: MachineView): 'good' | 'rest' | 'bad' {
   if (!isOnline) return 'bad'
-  if (notOffered === undefined) return 'good'
+  if (notOffered === undefined) return isFromAdvert === true ? 'rest' : 'good'
   return FAULTS.has(notOffered) ? 'bad' : 'rest'
 }
 

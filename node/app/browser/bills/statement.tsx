@@ -48,8 +48,8 @@ export function StatementCard(props: { opened: Opened; self: string; onClose: ()
       {!isPaid && checked?.valid !== false && receipts.length > 0 && (
         <Ask button="Mark as paid" look="main" title="Has this been paid?" onConfirm={async () => await mark(true)}>
           <p>
-            <Theirs>{balanceText(name, totals)}</Theirs> for {count(receipts.length, 'receipt')}. Marking them moves no
-            money, and the other side marks them too.
+            <Theirs>{isPaid ? `Settled with ${name}` : balanceText(name, totals)}</Theirs> for{' '}
+            {count(receipts.length, 'receipt')}. Marking them moves no money, and the other side marks them too.
           </p>
           {checked === undefined && (
             <p class="muted">If an earlier statement was paid, check its file instead: this one may bill more.</p>
@@ -81,6 +81,7 @@ export function StatementCard(props: { opened: Opened; self: string; onClose: ()
             </p>
             <p class="muted">
               {totals.map(totalText).join(' ')} {checked !== undefined && 'Its signatures are valid. '}
+              {!isPaid && 'Swarm moves no money: pay as you have agreed, then mark it as paid. '}
               {paid.length > 0 && `Already paid: ${count(paid.length, 'receipt')}.`}
             </p>
             <Lines title="Billed receipts" of={receipts} {...lines} />

@@ -51,11 +51,32 @@ export function Spending(): JSX.Element | null {
         <Figure name="Spent" value={listed(totals) || 'Nothing'} more="by all jobs of this node" />
         <Figure
           name="Monthly limit"
-          value={amount ?? 'Off'}
-          more={limit ? 'jobs stop before it' : 'jobs spend no money'}
+          value={amount ?? 'Not set'}
+          more={limit ? 'jobs stop before it' : 'so jobs spend no money'}
         />
       </div>
     </Card>
+  )
+}
+
+/** Warns before a job that only paid machines could take, and that may not pay them. */
+export function MissingLimit({
+  prices
+}: {
+  prices: ReadonlyArray<{ currency?: string | undefined }>
+}): JSX.Element | null {
+  const { data } = useLive<LimitView>('limit', EVERY_MS)
+  const canPay = prices.some(({ currency }) => currency === undefined || currency === data?.limit?.currency)
+  if (data === undefined || prices.length === 0 || canPay) return null
+  return (
+    <p class="notice warn">
+      These machines charge {listed(prices.flatMap(({ currency }) => currency ?? []))}. Unless one is free for you,
+      first{' '}
+      <a href="#/" target="_blank">
+        set a monthly limit
+      </a>
+      : without it, jobs spend no money.
+    </p>
   )
 }
 

@@ -2,6 +2,9 @@
 import type { JobEventHistory, SubmittedJob } from '../../../jobs/job.ts'
 import { ask } from '../api.tsx'
 
+/** How long a job from the dashboard waits for a busy provider. */
+export const QUEUE_TIME = '12h'
+
 /** What happened to a job, without messages, reports and receipts. */
 export type TimelineView = Omit<JobEventHistory, 'receipts'>
 

@@ -6,13 +6,13 @@ import { funnelAdvice, poolProblemLines, refusalLines } from '../../job-text/ref
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, ONLY_LOOKS } from '../parts/layout.tsx'
-import { runAgain } from './job-api.ts'
+import { QUEUE_TIME, runAgain } from './job-api.ts'
 import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
 import { capitalised } from '../../format/text.ts'
 
 /** For some refusals, one changed flag is enough. Null leaves it out. */
 const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, string | boolean | null>]>> = {
-  busy: ['Queue the job', { wait: '12h' }],
+  busy: ['Queue the job', { wait: QUEUE_TIME }],
   price: ['Run at any price', { maxPrice: null }],
   region: ['Run in any region', { region: null }],
   term: ['Run with a 1-hour limit', { maxTime: '1h' }],

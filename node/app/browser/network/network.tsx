@@ -41,11 +41,11 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
       <Free providers={providers} />
       <Card title="Providers">
         {data !== undefined && providers.length === 0 && (
-          <Empty>No providers yet. Invite a friend with `swarm invite`.</Empty>
+          <Empty>No providers yet. Invite a friend on the home page.</Empty>
         )}
         <Table
           label="Providers"
-          heads={['Provider', 'Resources', 'Free', 'Price', 'Connection', 'Your jobs']}
+          heads={['Provider', 'Resources', 'Free', 'Price/h', 'Connection', 'Your jobs']}
           rows={providers.slice(0, most).map((listing) => rowOf(listing, peers.get(listing.peer)))}
         />
         {providers.length > most && <Button onClick={() => setMost(most * 2)}>More providers</Button>}
@@ -98,7 +98,15 @@ function Free({ providers }: { providers: readonly ProviderListing[] }): JSX.Ele
   const kinds = kindsOf(providers)
   if (kinds.length === 0) return null
   return (
-    <Card title="Available now">
+    <Card
+      title="On offer"
+      about={
+        <>
+          By the providers' adverts, which can be minutes old. <a href="#/machines">Machines</a> has the current state
+          of those that you know.
+        </>
+      }
+    >
       <div class="levels">
         {kinds.slice(0, MOST_KINDS).map((kind) => (
           <Figure

@@ -8,6 +8,8 @@ import { capitalised } from '../../format/text.ts'
 import { HOUR_MS } from '../../format/units.ts'
 import { commandWords } from '../../submit/command-words.ts'
 import { useLive } from '../api.tsx'
+import { MissingLimit } from '../home/spending.tsx'
+import { QUEUE_TIME } from '../jobs/job-api.ts'
 import { Field } from '../parts/controls.tsx'
 import { EVERYBODY, type Kind, kindsOf, leastText, anyMachine } from '../network/kinds.ts'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
@@ -42,7 +44,7 @@ export function Gpus(props: GpusProps): JSX.Element {
         <option value="">None (CPU only){any !== undefined && `: ${leastText(any, ' per hour')}`}</option>
         {gpus.map((kind) => (
           <option value={kind.model}>
-            {kind.name}: {kind.free} free, {leastText(kind, ' per hour')}
+            {kind.name}: {leastText(kind, ' per hour')}
           </option>
         ))}
       </select>
@@ -80,6 +82,7 @@ export function Machines({ command, bytes }: { command: string; bytes: number })
         {forecast !== undefined && <>{capitalised(expectedTime(forecast))}. </>}
         {kind !== undefined && <Cost kind={kind} nodes={nodes} hours={hours === '' ? knownHours : Number(hours)} />}
       </p>
+      {kind !== undefined && <MissingLimit prices={kind.least} />}
     </>
   )
 }
@@ -102,13 +105,8 @@ function Cost({ kind, nodes, hours }: { kind: Kind; nodes: number; hours: number
         </>
       )}
       {costs.length > 0 && hours === undefined && ' per hour'}
-      {kind.free < nodes ? '. The job will be queued because not enough machines are free.' : '.'}
-      {kind.least.some(({ currency }) => currency !== undefined) && (
-        <>
-          {' '}
-          Jobs spend money only within your <a href="#/">monthly limit</a>.
-        </>
-      )}
+      {costs.length > 0 && ' on the cheapest machine'}. If the machines are busy, it waits in their queue for up to{' '}
+      {QUEUE_TIME}.
     </>
   )
 }

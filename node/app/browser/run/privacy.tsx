@@ -2,8 +2,10 @@
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
 import { ANYONE, ONLY_KEYWORDS } from '../../../core/text/only.ts'
+import type { ProviderQueryResult } from '../../../jobs/node.ts'
 import type { PeopleView } from '../../../jobs/people/people.ts'
 import { useLive } from '../api.tsx'
+import { EVERYBODY } from '../network/kinds.ts'
 import { flagsIn } from '../parts/controls.tsx'
 
 const REFRESH_MS = 30_000
@@ -12,6 +14,8 @@ export function PrivacyFields(): JSX.Element {
   const id = useId()
   const { data: setting } = useLive<{ only: string }>('privacy', REFRESH_MS)
   const { data: people } = useLive<PeopleView>('people', REFRESH_MS)
+  const { data: found } = useLive<ProviderQueryResult>('providers/search', REFRESH_MS, EVERYBODY)
+  const providers = found?.providers ?? []
   const friends = (people?.friends ?? []).map(({ name }) => name)
   const usual = setting && ((setting.only || ANYONE) === ANYONE ? 'anyone, including strangers' : setting.only)
   return (
@@ -30,9 +34,13 @@ export function PrivacyFields(): JSX.Element {
           {[...ONLY_KEYWORDS, ...friends].map((value) => (
             <option value={value} />
           ))}
+          {providers.map(({ peer, advert }) => (
+            <option value={peer} label={advert.name} />
+          ))}
         </datalist>
         <span class="muted" id={`${id}-hint`}>
-          mine, friends, anyone, or friends' names. {usual !== undefined && `Default: ${usual}.`}
+          mine, friends, anyone, friends' names, or a machine from the suggestions.{' '}
+          {usual !== undefined && `Default: ${usual}.`}
         </span>
       </p>
       <label class="choice">

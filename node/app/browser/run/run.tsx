@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { count } from '../../format/units.ts'
 import { commandWords } from '../../submit/command-words.ts'
-import { submitAndShow } from '../jobs/job-api.ts'
+import { QUEUE_TIME, submitAndShow } from '../jobs/job-api.ts'
 import { Field, flagsIn, textIn, useWork } from '../parts/controls.tsx'
 import { Card, Empty, Failed } from '../parts/layout.tsx'
 import { type Chosen, chooseFiles, type Dropped } from './choose.ts'
@@ -23,6 +23,7 @@ export function Run(): JSX.Element {
     const form = new FormData(event.currentTarget as HTMLFormElement)
     const flags = {
       ...flagsIn(form, ['gpus', 'nodes', 'duration']),
+      wait: QUEUE_TIME,
       ...(form.has('acceptClaimed') ? { acceptClaimed: true } : {})
     }
     run(async () => {

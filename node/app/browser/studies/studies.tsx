@@ -25,8 +25,8 @@ export function Studies(): JSX.Element {
       {data !== undefined && studies.length + maps.length === 0 && (
         <Card title="Your studies and maps">
           <Empty>
-            None yet. `swarm tune study.yaml` runs a hyperparameter search, and `swarm map` runs a program over many
-            inputs.
+            None yet. <code>swarm tune study.yaml</code> runs a hyperparameter search, and <code>swarm map</code> runs a
+            program over many inputs.
           </Empty>
         </Card>
       )}
