@@ -3132,6 +3132,8 @@ export interface Operations {
             providers: Array<string>
             /** once it is removed: when its last job was submitted */
             submittedAt: number
+            /** when its last job was submitted, which gives its place in the list */
+            lastJobAt?: number | undefined
             endedAt?: number | undefined
             /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
             cost?:

@@ -1,4 +1,5 @@
 /** The cells of the list of jobs and workloads, for the terminal and the dashboard. */
+import type { JobView } from '../../jobs/job.ts'
 import { isWorkload, type Row } from '../../workloads/list/page.ts'
 import { isActive, type WorkloadRow } from '../../workloads/list/rows.ts'
 import { plain } from './text.ts'
@@ -20,7 +21,26 @@ export function commandOf(row: Row): string[] {
 /** What is shown where the user typed no command: for a pipeline, and for the worker of a map. */
 export function commandStandIn(row: Row): string | undefined {
   if (isWorkload(row)) return row.steps && plain(`(steps: ${row.steps.join(', ')})`)
-  return row.parent !== undefined && row.command.includes('_swarm_map.py') ? '(map worker)' : undefined
+  return isMapWorker(row) ? '(map worker)' : undefined
+}
+
+export function isMapWorker({ command }: JobView): boolean {
+  return command.includes('_swarm_map.py')
+}
+
+/** A map stops the workers that it has no more use for, which is their normal end. */
+export function workerEndText(job: JobView): string | undefined {
+  if (!isMapWorker(job) || job.outcome?.cause !== 'stopped') return undefined
+  return job.startedAt === undefined ? 'not needed' : 'released'
+}
+
+/** `waiting, 2 of 4 in queue` */
+export function queuedText({ phase, waiting }: JobView): string | undefined {
+  if (phase !== 'waiting' || waiting === undefined) return undefined
+  const { queue, busy } = waiting
+  if (queue?.place !== undefined) return `waiting, ${queue.place} of ${queue.jobs} in queue`
+  if (queue !== undefined) return `waiting, ${queue.jobs} in queue`
+  return busy > 0 ? 'waiting, providers busy' : undefined
 }
 
 export function providersOf(row: Row): string[] {

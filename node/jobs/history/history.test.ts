@@ -6,7 +6,7 @@ import type { Outcome } from '../../../protocol/messages/messages.ts'
 import { jobOf } from '../../app/http/_samples.ts'
 import type { JobView } from '../job.ts'
 import { openStore } from '../../core/store/store.ts'
-import { ENTRIES_PER_SLICE, History } from './history.ts'
+import { ENTRIES_PER_SLICE, History, type HistoryEntry } from './history.ts'
 import { listJobs } from './pages.ts'
 
 const DAY_MS = 86_400_000
@@ -144,4 +144,18 @@ test('plans that never ran can be left out, also those in the history of an olde
   t.is((await listJobs([], history, {}, NOW)).jobs.length, 5)
   for (const state of ['failed', 'no-provider'])
     t.deepEqual(idsIn(await listJobs([], history, { states: [state] }, NOW)), [idOf(4)], 'a dry run never fails')
+})
+
+test('the index of workloads follows what is stored, replaced and forgotten', async (t) => {
+  const history = await historyOf(t, [viewOf(1)])
+  const record = { origin: { archive: '/data/maps/render/program.tar.zst' } } as HistoryEntry['record']
+  const put = async (hour: number, spentMicro: number): Promise<void> =>
+    await history.put([{ view: viewOf(hour, { cost: [{ spentMicro, microPerHour: 0 }] }), record, diskBytes: 0 }])
+  await put(2, 1)
+  await put(9, 10)
+  await Promise.all([history.index(), put(3, 100)])
+  await put(2, 1000)
+  await history.forgetBefore(NOW - 5 * 3_600_000, async () => {})
+  t.deepEqual(idsIn(await listJobs([], history, { parent: 'render' }, NOW)), [idOf(2), idOf(3)])
+  t.like(await listJobs([], history, { totals: true }, NOW), { totals: [{ cost: [{ spentMicro: 1100 }] }] })
 })

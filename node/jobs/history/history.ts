@@ -6,10 +6,12 @@
  */
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
-import type { JobView } from '../job.ts'
+import type { JobView, ListedJob } from '../job.ts'
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { type Entry, entrySlices } from '../../core/store/slices.ts'
-import { type Parent, parentNoteKey } from '../parent.ts'
+import { type Parent, parentNoteKey, parentOfOrigin } from '../parent.ts'
+import { ParentIndex } from './parent-index.ts'
+import type { Position } from './query.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
 
 /** What is kept of a job: how people see it, and where its files are. Never its variables. */
@@ -22,9 +24,6 @@ export interface HistoryEntry {
   run?: SeenRun | undefined
 }
 
-/** A place in the order of jobs. */
-export type Position = Pick<JobView, 'submittedAt' | 'job'>
-
 /**
  * How many entries are read or written in one turn of the event loop. An entry has about 1 kB, and the node has to
  * answer others meanwhile.
@@ -33,6 +32,7 @@ export const ENTRIES_PER_SLICE = 200
 
 export class History {
   #section: Section
+  #index: Promise<ParentIndex> | undefined
 
   constructor(section: Section) {
     this.#section = section
@@ -47,6 +47,34 @@ export class History {
         { type: 'put' as const, key: logKey(entry.view), value: Buffer.from(String(entry.diskBytes)) }
       ])
     )
+    this.#updateIndex((index) => {
+      for (const entry of entries) index.put(listed(entry))
+    })
+  }
+
+  /** The first call reads the whole history. From then on, the index follows each change. */
+  async index(): Promise<ParentIndex> {
+    this.#index ??= this.#readIndex()
+    try {
+      return await this.#index
+    } catch (error) {
+      this.#index = undefined
+      throw error
+    }
+  }
+
+  async #readIndex(): Promise<ParentIndex> {
+    const index = new ParentIndex()
+    for await (const rows of this.#slices({ gt: 'at/', lt: 'at/~' }))
+      for (const [, bytes] of rows) index.put(listed(decode(bytes)))
+    return index
+  }
+
+  /** A write does not wait for an index that is still being read. */
+  #updateIndex(change: (index: ParentIndex) => void): void {
+    this.#index?.then(change).catch(() => {
+      this.#index = undefined
+    })
   }
 
   async get(job: JobId): Promise<HistoryEntry | undefined> {
@@ -108,12 +136,20 @@ export class History {
           [entryKey(view), `id/${view.job}`, logKey(view)].map((key) => ({ type: 'del' as const, key }))
         )
       )
+      this.#updateIndex((index) => {
+        for (const { view } of entries) index.delete(view.job)
+      })
     }
   }
 
   #slices(range: { gt: string; lt: string; reverse?: boolean }): AsyncGenerator<Entry[]> {
     return entrySlices(this.#section, ENTRIES_PER_SLICE, { ...range, highWaterMarkBytes: 256 * 1024 })
   }
+}
+
+export function listed({ view, record }: HistoryEntry): ListedJob {
+  const parent = parentOfOrigin(record?.origin)
+  return parent === undefined ? view : { ...view, parent }
 }
 
 function entryKey({ submittedAt, job }: Position): string {

@@ -1,7 +1,7 @@
 /** Selects jobs, in memory or from the history. The node and the command line both use it, so it does no IO. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobQuery, type JobView, type ListedJob } from '../job.ts'
-import { isCalled } from '../parent.ts'
+import { isCalled, type Parent } from '../parent.ts'
 
 /** Words that stand for several phases or causes. `failed` is every bad end that the user did not ask for. */
 const GROUPS = ['active', 'failed'] as const
@@ -11,21 +11,40 @@ export const JOB_STATES: readonly string[] = [
   ...new Set([...GROUPS, ...Object.values(JobPhase), ...Object.values(EndCause)])
 ]
 
+/** A place in the order of jobs. */
+export type Position = Pick<JobView, 'submittedAt' | 'job'>
+
+/** All that a query looks at. */
+export interface JobFacts extends Position {
+  name: string
+  parent: Parent | undefined
+  states: string[]
+  isPlan: boolean
+  commands: string
+}
+
+export function factsOf(view: ListedJob): JobFacts {
+  const { job, submittedAt, name, parent, command, typedCommand = [] } = view
+  const commands = [command.join(' '), typedCommand.join(' ')].join('\n')
+  return { job, submittedAt, name, parent, states: statesOf(view), isPlan: isOnlyPlan(view), commands }
+}
+
 /** Whether a job fits everything in the query but `limit` and `before`. */
 export function matchesQuery(view: ListedJob, query: JobQuery): boolean {
+  return matchesFacts(factsOf(view), query)
+}
+
+export function matchesFacts(facts: JobFacts, query: JobQuery): boolean {
   const { states, sinceAt, untilAt, name, parent, text, id, plans } = query
   return (
-    (states === undefined || states.some((state) => isIn(view, state))) &&
-    (plans !== false || !isOnlyPlan(view)) &&
-    (sinceAt === undefined || view.submittedAt >= sinceAt) &&
-    (untilAt === undefined || view.submittedAt <= untilAt) &&
-    (parent === undefined || isCalled(view.parent, parent)) &&
-    (name === undefined || view.name === name) &&
-    (id === undefined || view.job.startsWith(id)) &&
-    (text === undefined ||
-      `${view.name}\n${view.command.join(' ')}\n${view.typedCommand?.join(' ') ?? ''}`
-        .toLowerCase()
-        .includes(text.toLowerCase()))
+    (states === undefined || states.some((state) => facts.states.includes(state))) &&
+    (plans !== false || !facts.isPlan) &&
+    (sinceAt === undefined || facts.submittedAt >= sinceAt) &&
+    (untilAt === undefined || facts.submittedAt <= untilAt) &&
+    (parent === undefined || isCalled(facts.parent, parent)) &&
+    (name === undefined || facts.name === name) &&
+    (id === undefined || facts.job.startsWith(id)) &&
+    (text === undefined || `${facts.name}\n${facts.commands}`.toLowerCase().includes(text.toLowerCase()))
   )
 }
 
@@ -40,17 +59,16 @@ export function isDryRun({ dryRun, outcome, startedAt }: Pick<JobView, 'dryRun' 
   return dryRun === true || (outcome?.cause === EndCause.succeeded && startedAt === undefined)
 }
 
-function isIn({ phase, outcome, dryRun }: JobView, state: string): boolean {
-  if (state === 'active') return phase !== JobPhase.ended
-  if (phase === state) return true
-  if (phase !== JobPhase.ended || outcome === undefined) return false
+function statesOf({ phase, outcome, dryRun }: JobView): string[] {
+  if (phase !== JobPhase.ended) return ['active', phase]
+  if (outcome === undefined) return [phase]
   const { cause } = outcome
-  if (dryRun === true && cause !== EndCause.succeeded) return false
-  return cause === state || (state === 'failed' && cause !== EndCause.succeeded && cause !== EndCause.stopped)
+  if (dryRun === true && cause !== EndCause.succeeded) return [phase]
+  return cause === EndCause.succeeded || cause === EndCause.stopped ? [phase, cause] : [phase, cause, 'failed']
 }
 
 /** Orders jobs from the newest to the oldest. Jobs of the same millisecond are ordered by their ids. */
-export function newestFirst(a: Pick<JobView, 'submittedAt' | 'job'>, b: Pick<JobView, 'submittedAt' | 'job'>): number {
+export function newestFirst(a: Position, b: Position): number {
   if (a.submittedAt !== b.submittedAt) return b.submittedAt - a.submittedAt
   if (a.job === b.job) return 0
   return a.job < b.job ? 1 : -1

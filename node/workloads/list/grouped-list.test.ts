@@ -1,6 +1,8 @@
 /** Pages, filters and totals of the grouped list. `app/cli/job/list.network.test.ts` has real workloads. */
 import test from 'ava'
-import { matchesQuery, newestFirst } from '../../jobs/history/query.ts'
+import type { History } from '../../jobs/history/history.ts'
+import { type HistoryQuery, listJobs } from '../../jobs/history/pages.ts'
+import { ParentIndex } from '../../jobs/history/parent-index.ts'
 import { parentOfOrigin } from '../../jobs/parent.ts'
 import type { JobQuery, ListedJob } from '../../jobs/job.ts'
 import { GroupedList, type GroupedListParts } from './grouped-list.ts'
@@ -25,16 +27,25 @@ const JOBS = [
   ...replicas(1001, 'gone'),
   job(1500, 'between', 'succeeded'),
   job(1500, 'beside', 'succeeded')
-].sort(newestFirst)
-const ALL = ['gone', 'between', 'beside', 'chat', 'night', 'broken', 'render', 'oldest']
+]
+const ALL = ['gone', 'chat', 'between', 'beside', 'night', 'broken', 'render', 'oldest']
+
+/** A history that cannot be scanned, and notes which jobs are read. */
+function nodeOf(live: ListedJob[] = [], read: string[] = []): GroupedListParts['node'] {
+  const index = new ParentIndex()
+  for (const one of JOBS) index.put(one)
+  const history = {
+    index: async () => index,
+    notedParents: async (ids: string[]) => ids.map((id) => live.find((one) => one.job === id)?.parent),
+    get: async (id: string) => {
+      read.push(id)
+      return { view: JOBS.find((one) => one.job === id) }
+    }
+  }
+  return { listJobs: async (query: HistoryQuery) => await listJobs(live, history as unknown as History, query, 0) }
+}
 
 function listOf(change: object = {}): GroupedList {
-  const listJobs = async (query: JobQuery): Promise<GroupedPage> => {
-    const start = JOBS.findIndex((one) => one.job === query.before) + 1
-    const found = JOBS.slice(start).filter((one) => matchesQuery(one, query))
-    const jobs = found.slice(0, query.limit)
-    return { jobs, next: jobs.length < found.length ? jobs.at(-1)?.job : undefined }
-  }
   const chat = { name: 'chat', openedAt: 50, state: 'ready', wanted: 1, overBudget: 1 }
   const map = { state: 'completed', pieces: 3, workers: [], command: ['blender'] }
   const maps = [
@@ -43,7 +54,7 @@ function listOf(change: object = {}): GroupedList {
   ]
   const night = { name: 'night', openedAt: 40, state: 'failed', steps: [{ name: 'train', phase: 'failed' }] }
   return new GroupedList({
-    node: { listJobs },
+    node: nodeOf(),
     services: { list: async () => ({ services: [{ ...chat, replicas: [{ state: 'ready', providers: ['anna'] }] }] }) },
     maps: { list: async () => maps },
     studies: { list: async () => [] },
@@ -75,7 +86,8 @@ test('filters judge a workload by itself, and find a job in it by what only the 
     [{ name: 'train' }, ['train']],
     [{ name: 'chat' }, ['chat']],
     [{ text: 'BLEND' }, ['broken', 'render']],
-    [{ sinceAt: 1500 }, ['gone', 'between', 'beside']]
+    [{ sinceAt: 1500 }, ['gone', 'chat', 'between', 'beside']],
+    [{ sinceAt: 9000 }, ['chat']]
   ]
   for (const [query, names] of cases) t.deepEqual(namesIn(await listOf().page(query)), names, JSON.stringify(query))
 })
@@ -87,6 +99,34 @@ test('a removed service has the cost of all its jobs, and one over budget the re
       { name: 'chat', progress: { done: 1, total: 2 } }
     ]
   })
+})
+
+test('a poll reads only the jobs that it shows', async (t) => {
+  const read: string[] = []
+  const list = listOf({ node: nodeOf([], read) })
+  await list.page({ limit: 50 })
+  await list.page({ parent: 'map/render', limit: 1 })
+  t.is(read.length, 4)
+})
+
+test('a running study with a failed trial is found as failed and as active', async (t) => {
+  const trials = [{ phase: 'failed', rungs: [] }]
+  const study = { name: 'rates', openedAt: 9000, state: 'running', wanted: 2, trials }
+  const list = listOf({ studies: { list: async () => [study] } })
+  for (const state of ['failed', 'active']) t.is(namesIn(await list.page({ states: [state] }))[0], 'rates')
+})
+
+test('a job that outlives its workload is active', async (t) => {
+  const live = { ...job(3000, 'gone', '', 'service'), phase: 'running', outcome: undefined } as ListedJob
+  const page = await listOf({ node: nodeOf([live]) }).page({ states: ['active'] })
+  t.like(page, { jobs: [{ job: live.job }], workloads: [{ name: 'chat' }] })
+})
+
+test('a reused name has the cost of the earlier jobs too, and each job counts once', async (t) => {
+  const chat = { name: 'chat', openedAt: 1997, state: 'ready', wanted: 1, replicas: [], cost: CENT }
+  const services = { list: async () => ({ services: [chat] }) }
+  const list = listOf({ services, node: nodeOf([job(1998, 'chat', 'failed', 'service')]) })
+  t.like(await list.page({ name: 'chat' }), { workloads: [{ cost: [{ spentMicro: 5_000_000 }] }] })
 })
 
 test('a kind that cannot be listed shows its jobs, and does not seem removed', async (t) => {

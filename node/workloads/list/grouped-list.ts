@@ -1,21 +1,24 @@
 /** Lists what the user submitted: single jobs, and one row for each service, map, study and pipeline. */
-import type { Position } from '../../jobs/history/history.ts'
+import type { HistoryPage, HistoryQuery } from '../../jobs/history/pages.ts'
+import { NO_PARENT } from '../../jobs/history/parent-index.ts'
 import { isCalled, type Parent, parentKey } from '../../jobs/parent.ts'
-import { matchesQuery, newestFirst } from '../../jobs/history/query.ts'
+import { newestFirst, type Position } from '../../jobs/history/query.ts'
 import type { JobQuery, ListedJob } from '../../jobs/job.ts'
 import type { Maps } from '../maps/maps.ts'
 import type { Steps } from '../pipelines/steps.ts'
 import type { Services } from '../serving/services.ts'
 import type { Studies } from '../studies/studies.ts'
-import { type GroupedPage, isWorkload, newestRowFirst, positionOf, type Row } from './page.ts'
-import { eachJob, type ListingNode, RemovedWorkloads } from './removed.ts'
+import { type GroupedPage, isWorkload, positionOf, type Row, rowsOf } from './page.ts'
 import {
+  isActive,
   mapRow,
   matchesWords,
   pipelineRow,
+  removedRow,
   rowMatches,
   serviceRow,
   studyRow,
+  withTotal,
   WORKLOAD_STATES,
   type WorkloadRow
 } from './rows.ts'
@@ -23,7 +26,7 @@ import {
 const USUAL_LIMIT = 1000
 
 export interface GroupedListParts {
-  node: ListingNode
+  node: { listJobs: (query: HistoryQuery) => Promise<HistoryPage> }
   services: Pick<Services, 'list'>
   maps: Pick<Maps, 'list'>
   studies: Pick<Studies, 'list'>
@@ -39,11 +42,9 @@ interface Present {
 
 export class GroupedList {
   readonly #parts: GroupedListParts
-  readonly #removed: RemovedWorkloads
 
   constructor(parts: GroupedListParts) {
     this.#parts = parts
-    this.#removed = new RemovedWorkloads(parts.node)
   }
 
   /** `limit` counts rows. With `parent`, the page has the jobs of that workload, and its row whatever the filters are. */
@@ -52,7 +53,7 @@ export class GroupedList {
       return { ...(await this.#parts.node.listJobs(query)), workloads: await this.#called(query.parent) }
     const { limit = USUAL_LIMIT } = query
     const before = query.before === undefined ? undefined : readCursor(query.before)
-    const found = (await this.#rows(query, before, limit + 1)).sort(newestRowFirst)
+    const found = await this.#rows(query, before, limit + 1)
     const rows = found.slice(0, limit)
     const last = found.length > limit ? rows.at(-1) : undefined
     return {
@@ -62,45 +63,45 @@ export class GroupedList {
     }
   }
 
-  /** The newest `count` rows after `before`, and maybe older ones too, in no order. */
+  /** The newest `count` rows after `before`, and maybe older ones too, the newest first. */
   async #rows(query: JobQuery, before: Position | undefined, count: number): Promise<Row[]> {
-    const askedAt = performance.now()
-    const { states, sinceAt, plans, id } = query
-    // The dashboard keeps asking for these, and they need neither the history nor the files of ended workloads.
-    const isActiveOnly = states?.every((state) => state === 'active') === true
-    const { rows: workloads, unknown } = await this.#present(isActiveOnly)
+    // The dashboard keeps asking for these, and they do not need the files of ended workloads.
+    const isActiveOnly = query.states?.every((state) => state === 'active') === true
+    const { rows, unlisted } = await this.#workloads(isActiveOnly)
     const isOnPage = (row: Row): boolean => before === undefined || newestFirst(before, positionOf(row)) < 0
-    const isShown = (row: WorkloadRow): boolean => rowMatches(row, query) && isOnPage(row)
-    const shown = [...workloads.values()].filter(isShown)
-    const found: Row[] = []
-    const scanned = { sinceAt, plans, id, untilAt: before?.submittedAt, states: isActiveOnly ? states : undefined }
-    for await (const job of eachJob(this.#parts.node, scanned)) {
-      const newer = (): number => [...shown, ...found].filter((row) => row.submittedAt > job.submittedAt).length
-      if (shown.length + found.length >= count && newer() >= count) break
-      const { parent } = job
-      if (parent === undefined || unknown.has(parent.kind)) {
-        if (matchesQuery(job, query) && isOnPage(job)) found.push(job)
-        continue
-      }
-      let workload = workloads.get(parentKey(parent))
-      if (workload === undefined && !isActiveOnly) {
-        workload = await this.#removed.rowOf(parent, job, askedAt)
-        workloads.set(parentKey(parent), workload)
-        if (isShown(workload)) found.push(workload)
-      }
-      if (workload !== undefined && isSingledOut(job, workload, query) && isOnPage(job)) found.push(job)
+    const find = async (within: string[], states = query.states): Promise<ListedJob[]> => {
+      if (within.length === 0 || states?.length === 0) return []
+      const asked = { ...query, states, within, before: undefined, olderThan: before, limit: count }
+      return (await this.#parts.node.listJobs(asked)).jobs
     }
-    return [...shown, ...found]
+    // A workload that does not fit shows those of its jobs that fit by something of their own.
+    const hidden = rows.filter((row) => !rowMatches(row, query))
+    const jobStates = query.states?.filter((state) => !WORKLOAD_STATES.has(state)) ?? []
+    const liveStates = query.states?.filter((state) => state === 'active' || state === 'running') ?? []
+    const found = await Promise.all([
+      find([NO_PARENT, ...unlisted, ...hidden.filter((row) => isAskedForJobs(row, query)).map(parentKey)]),
+      find(hidden.map(parentKey), jobStates),
+      // A job that outlives its workload may still cost money.
+      find(hidden.filter((row) => !isActive(row)).map(parentKey), liveStates)
+    ])
+    return rowsOf([{ jobs: found.flat(), workloads: rows.filter((row) => rowMatches(row, query) && isOnPage(row)) }])
   }
 
   async #called(word: string): Promise<WorkloadRow[]> {
-    const askedAt = performance.now()
-    const { rows, unknown } = await this.#present(false)
-    const present = [...rows.values()].filter((row) => isCalled(row, word))
-    if (present.length > 0) return present
-    const [job] = (await this.#parts.node.listJobs({ parent: word, limit: 1 })).jobs
-    if (job?.parent === undefined || unknown.has(job.parent.kind)) return []
-    return [await this.#removed.rowOf(job.parent, job, askedAt)]
+    return (await this.#workloads(false)).rows.filter((row) => isCalled(row, word))
+  }
+
+  /** The present and the removed ones. `unlisted` has the keys of those whose kind could not be listed. */
+  async #workloads(isActiveOnly: boolean): Promise<{ rows: WorkloadRow[]; unlisted: string[] }> {
+    const { totals = [] } = await this.#parts.node.listJobs({ totals: true })
+    const { rows, unknown } = await this.#present(isActiveOnly)
+    const unlisted: string[] = []
+    for (const total of totals) {
+      const key = parentKey(total)
+      if (unknown.has(total.kind)) unlisted.push(key)
+      else rows.set(key, withTotal(rows.get(key) ?? removedRow(total), total))
+    }
+    return { rows: [...rows.values()], unlisted }
   }
 
   async #present(isActiveOnly: boolean): Promise<Present> {
@@ -134,12 +135,10 @@ export class GroupedList {
   }
 }
 
-/** Whether a filter asks for what only this job has: its ID, a state such as `waiting`, or a trial's or step's own words. */
-function isSingledOut(job: ListedJob, workload: WorkloadRow, query: JobQuery): boolean {
-  if (!matchesQuery(job, query) || rowMatches(workload, query)) return false
-  const states = query.states?.filter((state) => !WORKLOAD_STATES.has(state)) ?? []
+/** Whether a filter asks for what only a job in it can have: an ID, or a trial's or step's own words. */
+function isAskedForJobs(workload: WorkloadRow, query: JobQuery): boolean {
   const hasOwnWords = workload.kind === 'study' || workload.kind === 'pipeline'
-  return query.id !== undefined || matchesQuery(job, { states }) || (hasOwnWords && !matchesWords(workload, query))
+  return query.id !== undefined || (hasOwnWords && !matchesWords(workload, query))
 }
 
 function cursorOf({ submittedAt, job }: Position): string {

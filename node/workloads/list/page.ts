@@ -1,7 +1,6 @@
 /** A page of the grouped list, and the order of its rows. The command line and the browser use this too. */
-import type { Position } from '../../jobs/history/history.ts'
 import { parentKey } from '../../jobs/parent.ts'
-import { newestFirst } from '../../jobs/history/query.ts'
+import { newestFirst, type Position } from '../../jobs/history/query.ts'
 import type { JobPage, ListedJob } from '../../jobs/job.ts'
 import type { WorkloadRow } from './rows.ts'
 
@@ -17,7 +16,8 @@ export function isWorkload(row: Row): row is WorkloadRow {
 }
 
 export function positionOf(row: Row): Position {
-  return { submittedAt: row.submittedAt, job: isWorkload(row) ? parentKey(row) : row.job }
+  if (!isWorkload(row)) return { submittedAt: row.submittedAt, job: row.job }
+  return { submittedAt: Math.max(row.submittedAt, row.lastJobAt ?? 0), job: parentKey(row) }
 }
 
 export function newestRowFirst(a: Row, b: Row): number {

@@ -1,6 +1,8 @@
 /** What each kind of workload shows in its row, and which filters the row passes. */
 import type * as z from 'zod'
 import { given } from '../../core/given.ts'
+import { type Cost, costField } from '../../jobs/costs/job-cost.ts'
+import type { ParentTotal } from '../../jobs/history/parent-index.ts'
 import type { JobQuery } from '../../jobs/job.ts'
 import type { MapView } from '../maps/setup.ts'
 import type { StepsView } from '../pipelines/setup.ts'
@@ -90,6 +92,27 @@ export function pipelineRow(view: StepsView): WorkloadRow {
   }
 }
 
+/** The row of a workload of which only the jobs are left. */
+export function removedRow({ kind, name, command, lastJobAt }: ParentTotal): WorkloadRow {
+  return {
+    kind,
+    name,
+    // Stopping a service removes it.
+    state: kind === 'service' ? 'stopped' : 'removed',
+    note: '',
+    command: kind === 'service' || kind === 'study' ? command : [],
+    providers: [],
+    submittedAt: lastJobAt
+  }
+}
+
+/** Its own cost lacks the jobs of an earlier workload of its name, and the total those that the history has dropped. */
+export function withTotal(row: WorkloadRow, { lastJobAt, cost }: ParentTotal): WorkloadRow {
+  const byCurrency = Map.groupBy([...(row.cost ?? []), ...cost], ({ currency }) => currency)
+  const larger = (own: Cost, all: Cost): Cost => (all.spentMicro > own.spentMicro ? { ...own, ...all } : own)
+  return { ...row, lastJobAt, ...costField([...byCurrency.values()].map((costs) => costs.reduce(larger))) }
+}
+
 function shared({
   name,
   openedAt,
@@ -103,12 +126,12 @@ function distinct(names: readonly string[]): string[] {
   return [...new Set(names)].filter((name) => name !== '')
 }
 
-/** Whether a workload itself fits a query. How its jobs ended does not count. */
+/** Whether a workload itself fits a query. It is recent if it is active, or has been since then. */
 export function rowMatches(row: WorkloadRow, query: JobQuery): boolean {
   const { states, sinceAt = 0, id } = query
   return (
     id === undefined &&
-    row.submittedAt >= sinceAt &&
+    (isActive(row) || Math.max(row.submittedAt, row.lastJobAt ?? 0, row.endedAt ?? 0) >= sinceAt) &&
     (states === undefined || filterStates(row).some((state) => states.includes(state))) &&
     matchesWords(row, query)
   )
@@ -129,5 +152,6 @@ export function isActive(row: WorkloadRow): boolean {
 }
 
 function filterStates(row: WorkloadRow): readonly string[] {
-  return FILTERED_AS[hasFailed(row) ? 'failed' : row.state] ?? []
+  const states = FILTERED_AS[hasFailed(row) ? 'failed' : row.state] ?? []
+  return (row.progress?.failed ?? 0) > 0 ? [...states, 'failed'] : states
 }

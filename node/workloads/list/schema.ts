@@ -17,6 +17,7 @@ export const WorkloadRowSchema = ParentSchema.extend({
   steps: z.array(z.string()).optional().describe('the names of the steps of a pipeline'),
   providers: z.array(z.string()).describe('names of the providers that run its jobs now'),
   submittedAt: Count.describe('once it is removed: when its last job was submitted'),
+  lastJobAt: Count.optional().describe('when its last job was submitted, which gives its place in the list'),
   endedAt: Count.optional(),
   cost: CostField
 })

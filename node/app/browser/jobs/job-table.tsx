@@ -12,7 +12,7 @@ import { commandText } from './command.ts'
 import { rateText, spentText } from '../../format/cost.ts'
 import { isWorkload, positionOf, type Row } from '../../../workloads/list/page.ts'
 import { hasFailed, type WorkloadRow } from '../../../workloads/list/rows.ts'
-import { commandOf, commandStandIn, progressText, providersOf, ranText } from '../../format/job-rows.ts'
+import { commandOf, commandStandIn, progressText, providersOf, ranText, workerEndText } from '../../format/job-rows.ts'
 
 const SHOWN_PROVIDERS = 2
 const SHOWN_SCALARS = 3
@@ -38,7 +38,11 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly Row[] 
           </>
         ) : (
           <>
-            <JobState job={row} />
+            {workerEndText(row) === undefined ? (
+              <JobState job={row} />
+            ) : (
+              <span class="state">{workerEndText(row)}</span>
+            )}
             <Excerpt text={stateText(row)} />
             <Excerpt text={errorLine(row)} isCode />
           </>

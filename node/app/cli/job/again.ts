@@ -1,7 +1,7 @@
 /** `swarm job again JOB`: submits a job with the flags and the program of an earlier one. */
 import type { Invocation } from '../../command/command.ts'
 import { callerOf, ownRecipe } from '../../connection/own-recipes.ts'
-import { connectToJob } from '../../connection/resolve-job.ts'
+import { connectToOneJob } from './named-job.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { answer } from '../../http/client.ts'
 import { repeatOf } from '../../submit/again.ts'
@@ -12,7 +12,7 @@ import { submitAndFollow } from '../run/run.ts'
 /** Flags and a program on the command line take precedence over those of the earlier job. */
 export async function runAgain(invocation: Invocation<RunFlags>): Promise<number> {
   const [word = '', ...program] = invocation.args
-  const { client, job } = await connectToJob(invocation)
+  const { client, job } = await connectToOneJob(invocation)
   const earlier = await ownRecipe(client, job)
   const caller = callerOf(client, job, invocation, (flags) => typedAgain(word, flags))
   const { fields, options, differences } = await repeatOf(earlier, caller)

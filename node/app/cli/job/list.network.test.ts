@@ -92,7 +92,7 @@ async function setUp(t: ExecutionContext) {
   const swarm = async (line: string, code = 0): Promise<string> => {
     const ended = await start(line.split(' '), { cwd: workDir, env }).ended
     t.is(ended.code, code, ended.stderr)
-    return ended.stdout
+    return code === 0 ? ended.stdout : ended.stderr
   }
   const rows = async (line: string): Promise<string[]> => (await swarm(line)).trimEnd().split('\n').slice(1)
   return { network, workDir, startNode, swarm, rows }
@@ -144,4 +144,21 @@ test.serial('a job is named after its program and has no parent, and a map keeps
   t.notRegex(await swarm('ps --json --name sleep'), /parent/)
   t.notRegex(await swarm('ps --flat'), /^map |_swarm_map/m)
   await swarm('ps sleep', 2)
+})
+
+test.serial('the name of a map or study does not stand for one of its jobs', async (t) => {
+  const { workDir, startNode, swarm, rows } = await setUp(t)
+  const { node } = await startNode()
+  await swarm('map --name m --detach 1..2 -- sleep 600')
+  await until(() => node.jobs().length > 0, TIMEOUT_MS, 20)
+  await swarm('map stop m')
+  await until(() => node.jobs().every(({ phase }) => phase === 'ended'), TIMEOUT_MS, 20)
+  for (const line of ['job show m', 'job result m -o got', 'logs m'])
+    t.regex(await swarm(line, 2), /'m' is a map, not a job.*swarm map show m.*results are in .*swarm ps m/s)
+  t.regex((await rows('ps m')).join('\n'), /(released|not needed) .*\(map worker\)/)
+  await swarm(`job show ${node.jobs()[0]!.job}`)
+  writeFileSync(join(workDir, 'work.yaml'), stringify(ROWS.study?.file))
+  await swarm('tune --detach work.yaml')
+  t.regex(await swarm('job show work', 2), /swarm tune show work/)
+  t.regex(await swarm('ps --state pending', 2), /of active, waiting, running, ended, succeeded, failed, stopped$/m)
 })

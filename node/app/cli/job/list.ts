@@ -18,7 +18,15 @@ import { costColumn, costText } from '../../format/cost.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
 import { type GroupedPage, isWorkload, type Row, rowsOf } from '../../../workloads/list/page.ts'
 import { hasFailed, isActive, type WorkloadRow } from '../../../workloads/list/rows.ts'
-import { commandOf, commandStandIn, progressText, providersOf, ranText } from '../../format/job-rows.ts'
+import {
+  commandOf,
+  commandStandIn,
+  progressText,
+  providersOf,
+  queuedText,
+  ranText,
+  workerEndText
+} from '../../format/job-rows.ts'
 
 /** How many rows are shown unless the user says otherwise. */
 const SHOWN = 20
@@ -26,6 +34,8 @@ const SHOWN = 20
 const PAGE = 500
 /** A map can have hundreds. */
 const SHOWN_PROVIDERS = 2
+/** `--state` also takes every other phase and cause of an end. */
+const USEFUL_STATES = ['active', 'waiting', 'running', 'ended', 'succeeded', 'failed', 'stopped']
 
 type ListQuery = JobQuery & { isGrouped?: boolean }
 
@@ -54,7 +64,7 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
   const { out, err } = output
   for (const workload of opened) out.line(headline(out, workload))
   const rows = rowsOf([page])
-  if (rows.length === 0) return err.line(emptyText(query, parent))
+  if (rows.length === 0) return err.line(emptyText(query, parent, isGrouped))
   printTable(out, rows, columnsOf(out, rows))
   const waits = Map.groupBy(page.jobs, ({ waiting }) => (poolWaitText(waiting) === '' ? undefined : waiting?.why))
   for (const [why, jobs] of waits)
@@ -91,9 +101,12 @@ function headline(out: Sink, workload: WorkloadRow): string {
   return `${kind} ${out.colors.bold(plain(name))}: ${facts.join(', ')}${note === '' ? '' : ` (${oneLine(note)})`}`
 }
 
-function emptyText(query: JobQuery, parent: string | undefined): string {
+function emptyText(query: JobQuery, parent: string | undefined, isGrouped: boolean): string {
+  if (isGrouped && query.states !== undefined)
+    return 'no jobs match; add --flat to search the jobs of services, maps, studies and pipelines too'
   if (Object.values(query).some((value) => value !== undefined)) return 'no jobs match; `swarm job list` shows all jobs'
-  return parent === undefined ? 'no jobs yet; run one: swarm run --nodes 2 -- python train.py' : 'it has no jobs yet'
+  if (parent !== undefined) return 'it has no jobs yet'
+  return 'no jobs yet; run one: swarm run --nodes 2 -- python train.py\njobs that this node runs for others: swarm status'
 }
 
 function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
@@ -101,7 +114,7 @@ function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
     { head: 'JOB', cell: (row) => (isWorkload(row) ? row.kind : row.job) },
     // A workload has no ID, so its name has to stay.
     { head: 'NAME', ...(rows.some(isWorkload) ? {} : { leaveOut: 4 }), least: 8, cell: ({ name }) => plain(name) },
-    { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : stateOf(out, row)) },
+    { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : jobState(out, row)) },
     { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : row.nodes) },
     { head: 'PROVIDERS', leaveOut: 1, least: 12, cell: providersCell },
     // The largest unit says enough in a list: `2 d ago`.
@@ -134,6 +147,11 @@ function oneLine(text: string): string {
   return plain(text.replaceAll('\n', ' '))
 }
 
+function jobState(out: Sink, job: JobView): string {
+  const queued = queuedText(job)
+  return queued === undefined ? (workerEndText(job) ?? stateOf(out, job)) : out.colors.cyan(queued)
+}
+
 function workloadState({ colors }: Sink, row: WorkloadRow): string {
   const text = [row.state, progressText(row)].filter((part) => part !== '').join(', ')
   if (hasFailed(row)) return colors.red(text)
@@ -145,7 +163,7 @@ function queryOf({ state, since, name, grep }: ListFlags): JobQuery {
   const states = state === undefined ? undefined : commaList(state)
   const unknown = states?.length === 0 ? state : states?.find((word) => !JOB_STATES.includes(word))
   if (unknown !== undefined)
-    throw new UsageError(`--state: unknown state '${unknown}'`, `use one or more of ${JOB_STATES.join(', ')}`)
+    throw new UsageError(`--state: unknown state '${unknown}'`, `use one or more of ${USEFUL_STATES.join(', ')}`)
   return { states, sinceAt: ifGiven(since, (term) => Date.now() - time('--since', term)), name, text: grep }
 }
 

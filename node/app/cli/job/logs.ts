@@ -2,9 +2,10 @@
 import { answer, type ApiClient, bytes } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
+import { queuedText } from '../../format/job-rows.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { jobLogPrinter, type LogForm } from '../../job-text/labels.ts'
-import { connectToJob } from '../../connection/resolve-job.ts'
+import { connectToOneJob } from './named-job.ts'
 import { hasTerminal, whileReachable } from '../../connection/unreachable.ts'
 
 export interface LogsFlags {
@@ -17,8 +18,13 @@ export async function showLogs(invocation: Invocation<LogsFlags>): Promise<void>
   const { flags, output } = invocation
   if (output.json && flags.raw === true)
     throw new UsageError('--raw cannot be combined with --json: remove one of them')
-  const { client, job } = await connectToJob(invocation)
+  const { client, job } = await connectToOneJob(invocation)
   const form = output.json ? 'json' : flags.raw === true ? 'raw' : 'labelled'
+  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  if (!output.json && view.phase !== 'ended' && view.startedAt === undefined && (view.logParts ?? []).length === 0) {
+    const next = flags.follow === true ? '' : '; add --follow to wait for its output'
+    output.err.line(`${job} has not started yet (${queuedText(view) ?? view.phase})${next}`)
+  }
   await printLog(client, output.out, job, { form, follow: flags.follow === true })
 }
 

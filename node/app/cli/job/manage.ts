@@ -13,6 +13,7 @@ import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-ad
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
+import { connectToOneJob } from './named-job.ts'
 import { jobOutput } from '../../submit/job/result-folder.ts'
 import { giveBucketLogin } from '../../connection/bucket-login.ts'
 
@@ -46,7 +47,7 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
 /** Resolves with the exit code that `swarm run` would have. */
 export async function waitForJob(invocation: Invocation<unknown>): Promise<number> {
   const { output } = invocation
-  const { client, socket, job } = await connectToJob(invocation)
+  const { client, socket, job } = await connectToOneJob(invocation)
   const { submittedAt, needsConfirmation = false } = await answer(client.jobs[':job'].$get({ param: { job } }))
   using interrupt = listenForInterrupt()
   return await watchJob({
@@ -73,7 +74,7 @@ function resultRequest(given: string | undefined): { output?: string; folder?: s
 export async function showResult(invocation: Invocation<{ output?: string }>): Promise<number> {
   const { flags, output } = invocation
   const json = resultRequest(flags.output)
-  const { client, job } = await connectToJob(invocation)
+  const { client, job } = await connectToOneJob(invocation)
   if (json.uploadTo !== undefined) {
     const to = json.uploadTo.url
     await giveBucketLogin(client, [to], invocation.env)

@@ -24,7 +24,7 @@ import { recipeText } from '../../submit/job/recipe.ts'
 import { funnelLine } from '../../job-text/refusals.ts'
 import { failureLines, receiptLines, syncLines } from '../../job-text/summary.ts'
 import { stateOf } from './list.ts'
-import { connectToJob } from '../../connection/resolve-job.ts'
+import { connectToOneJob } from './named-job.ts'
 import { dataTable } from './show-data.ts'
 import { printNetwork } from './show-network.ts'
 import { timingTable, uncoveredTime } from './timing.ts'
@@ -48,7 +48,7 @@ type Story = Omit<JobEventHistory, 'receipts'> & { receipts: ReceiptJson[] }
 /** Prints a summary or, if asked for, the events or the time that each step took. */
 export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> {
   const { flags, output } = invocation
-  const { client, job } = await connectToJob(invocation)
+  const { client, job } = await connectToOneJob(invocation)
   const story: Story = await answer(client.jobs[':job'].story.$get({ param: { job } }))
   const { holders } = await holdersOf(client, job)
   const deletion = deletionLines(holders)

@@ -52,7 +52,11 @@ export async function stopRun(client: ApiClient, { kind, name }: Workload): Prom
 }
 
 /** @param where the flags that select the node */
-export function workloadCommand({ kind, name }: Workload, verb: 'show' | 'stop', where: string): string {
+export function workloadCommand(
+  { kind, name }: Pick<Workload, 'kind' | 'name'>,
+  verb: 'show' | 'stop',
+  where: string
+): string {
   return `swarm ${COMMANDS[kind]} ${verb} ${shellWord(plain(name))}${where}`
 }
 
