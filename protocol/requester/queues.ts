@@ -2,7 +2,7 @@
 import { MAX_WAITING } from '../limits.ts'
 import { refusal } from '../messages/make.ts'
 import { LEAVES_QUEUE_FIELD, type PeerId, type Refusal, RefusalCode, type Signed } from '../messages/messages.ts'
-import type { Job } from './job.ts'
+import { type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
 import type { JobQueue } from './state.ts'
 import type { Turn } from './turn.ts'
@@ -11,6 +11,14 @@ import type { Turn } from './turn.ts'
 const MAX_MOVES = 64
 /** Bounds the providers that are told when the job stops waiting. */
 const MAX_QUEUES = 64
+/** The states in which a job has no leases yet, and keeps its places. */
+const PLACING: readonly JobState[] = [
+  JobState.waiting,
+  JobState.offered,
+  JobState.planned,
+  JobState.awarding,
+  JobState.committing
+]
 
 /** The queue in which the job stands best, among those of these busy providers. */
 export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): JobQueue | undefined {
@@ -26,10 +34,15 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
 
 /** Notes who has queued the job. If this repeats a Refusal while the job waits, its place has changed. */
 export function onQueued(turn: Turn, job: Job, { from, body }: Signed<Refusal>): void {
-  if (body.queue === undefined || body.attempt !== job.attempt) return
+  if (body.queue === undefined) return
+  if (!PLACING.includes(job.state) && body.attempt <= job.attempt) {
+    // The Refusal came after the job had left the queues that it knew of.
+    if (job.state === JobState.ended || memberOf(job.gangs[job.attempt], from) === undefined) leave(turn, job, from)
+    return
+  }
   const { queuedAt = [], waits, refused, awaited = [], moves = 0 } = turn.live(job.job)
-  if (job.state === JobState.offered && !queuedAt.includes(from))
-    turn.updateLive(job.job, { queuedAt: [...queuedAt, from].slice(-MAX_QUEUES) })
+  if (!queuedAt.includes(from)) turn.updateLive(job.job, { queuedAt: [...queuedAt, from].slice(-MAX_QUEUES) })
+  if (body.attempt !== job.attempt) return
   const before = refused[from]
   if (job.state !== JobState.waiting || waits === undefined || before === undefined || !awaited.includes(from)) return
   turn.note(job.job, 'refused', from, { ...before, queue: body.queue })
@@ -48,7 +61,11 @@ function isSameQueue(a: JobQueue, b: JobQueue | undefined): boolean {
 export function leaveQueues(turn: Turn, job: Job, except: readonly PeerId[] = []): void {
   const { queuedAt } = turn.live(job.job)
   if (queuedAt === undefined) return
-  const leaving = refusal('free', job, { code: RefusalCode.superseded, field: LEAVES_QUEUE_FIELD })
-  for (const peer of queuedAt) if (!except.includes(peer) && turn.allows(job, peer)) turn.send(peer, leaving)
+  for (const peer of queuedAt) if (!except.includes(peer)) leave(turn, job, peer)
   turn.updateLive(job.job, { queuedAt: undefined })
+}
+
+function leave(turn: Turn, job: Job, peer: PeerId): void {
+  if (turn.allows(job, peer))
+    turn.send(peer, refusal('free', job, { code: RefusalCode.superseded, field: LEAVES_QUEUE_FIELD }))
 }

@@ -91,7 +91,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   const units = slot ?? select(isWeak) ?? select((row) => isWeak(row) || isOrphan(turn, row))
   if (units === undefined) {
     const busy = busyReason(turn, asking)
-    const queued = queueRefused(turn, asking, body, busy.retryAfterMs ?? 0)
+    const queued = queueRefused(turn, asking, body, busy.retryAfterMs ?? 0, via)
     if (via === 'gossip') return
     const isWaiting = select(isWeak, { ...settings, testing: [] }) !== undefined
     const price = statedPrice(turn, from, body)

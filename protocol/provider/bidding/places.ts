@@ -37,14 +37,23 @@ function wantsGpus({ needs }: Waiting): boolean {
   return needs.gpus !== undefined
 }
 
-/** The place for the Refusal of a job that was just queued. */
-export function tellPlace(turn: Turn, entry: Waiting): Pick<Refusal, 'queue'> {
+/** Differs from every real place, so that the next update is sent. */
+const NOT_TOLD: QueuePlace = Object.freeze({ jobs: 0 })
+
+/**
+ * The place for the Refusal of a job that was just queued. A requester leaves only the queues that it knows of, so an
+ * offer by gossip, which gets no Refusal, gets its place with the next update.
+ */
+export function tellPlace(turn: Turn, entry: Waiting, via: 'gossip' | 'direct'): Pick<Refusal, 'queue'> {
   const { live } = turn.state
   if (live.settings?.tellsPlaces !== true) return {}
-  const told = placesOf(live, turn.options.self, turn.at.monoMs).get(entry)
-  if (told === undefined) return {}
+  const queue = placesOf(live, turn.options.self, turn.at.monoMs).get(entry)
+  if (queue === undefined) return {}
+  // An update would postpone the next poll.
+  if (entry.againMono !== undefined) return { queue }
+  const told = via === 'direct' ? queue : (entry.told ?? NOT_TOLD)
   updateQueue(turn, { waiting: queueOf(turn).waiting.map((each) => (each === entry ? { ...each, told } : each)) })
-  return { queue: told }
+  return { queue }
 }
 
 /** Schedules updates if this turn may have changed a place. */

@@ -92,19 +92,28 @@ export function onFreeRefused(turn: Turn, { from, body }: MessageOf<'refusal'>):
 }
 
 /** Queues a job that is refused as busy, and returns the queue fields for its Refusal. */
-export function queueRefused(turn: Turn, asking: Attempt, offer: JobOffer, retryAfterMs: number): Partial<Refusal> {
+export function queueRefused(
+  turn: Turn,
+  asking: Attempt,
+  offer: JobOffer,
+  retryAfterMs: number,
+  via: 'gossip' | 'direct'
+): Partial<Refusal> {
   const { requester } = asking
+  // Its requester would never learn of the entry, and so not leave. One that polls asks directly as well.
+  if (via === 'gossip' && offer.waits !== true && turn.state.live.settings?.tellsPlaces === true) return {}
   const isNew = !queueOf(turn).waiting.some((each) => each.requester === requester)
   const entry = enqueue(turn, asking, offer)
   if (entry === undefined) return {}
   if (isNew && circleOf(turn.state.live, turn.options.self, requester) === 'member')
     turn.effects.push({ type: 'emit', event: { event: 'waiting:member', peer: requester } })
   const line = countWaiting(turn)
-  if (entry.againMono === undefined) return { line, ...tellPlace(turn, entry) }
+  const place = tellPlace(turn, entry, via)
+  if (entry.againMono === undefined) return { line, ...place }
   const isNext = firstOf(turn, queueOf(turn).waiting)?.entry === entry
   const afterMs = isNext ? Math.min(retryAfterMs, POLL_PER_PEER_MS * line) : retryAfterMs
   expectAgain(turn, entry, afterMs)
-  return { retryAfterMs: afterMs }
+  return { retryAfterMs: afterMs, ...place }
 }
 
 /** The units that an attempt can get now, if any. @param yields selects the holds and leases that it may preempt */

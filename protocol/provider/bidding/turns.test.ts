@@ -59,3 +59,14 @@ test('when a job leaves, the others are told once, and nobody can remove the job
   )
   t.deepEqual(bench.wait(2_000).sent('refusal'), [])
 })
+
+test('a repeated offer of a job that does not wait is told its place, so that it leaves when it fails', (t) => {
+  const bench = busy().hear('anna', { ...offerOf('anna', 0), attempt: 2, waits: false })
+  t.like(bench.sent('refusal'), [{ to: 'anna', body: { queue: { jobs: 1 } } }])
+})
+
+test('an offer by gossip is told its place with the next update, and is not queued unless it waits', (t) => {
+  const bench = busy().hear('ben', { ...offerOf('ben', 1), attempt: 2, waits: false }, 'gossip')
+  bench.hear('anna', offerOf('anna', 0), 'gossip').wait(2_000)
+  t.like(bench.sent('refusal'), [{ to: 'anna', body: { queue: { jobs: 1, place: 1 } } }])
+})

@@ -35,3 +35,15 @@ test('a stopped job leaves the queues of the providers that understand that', (t
     [['p1', 'free', 'queue']]
   )
 })
+
+test('a job that has ended leaves a queue of which it hears only then', (t) => {
+  const script = waiting()
+  script.input({ type: 'command', command: { type: 'stopJob', job: script.job().job } })
+  t.like(script.receive('p3', busy({ jobs: 1 })).sent('refusal'), [{ to: 'p3', body: { field: 'queue' } }])
+})
+
+test('a job leaves a queue of which it heard between two offers', (t) => {
+  const script = waiting().receive('p3', busy({ jobs: 1 }))
+  script.input({ type: 'command', command: { type: 'stopJob', job: script.job().job } })
+  t.like(script.sent('refusal'), [{ to: 'p3', body: { field: 'queue' } }])
+})
