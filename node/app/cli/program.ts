@@ -155,6 +155,9 @@ function addSetupGroup(program: Command): void {
     () => import('./own-node/config.ts'),
     'showConfig'
   )
+  below(config)('get', 'print one setting')
+    .runs(() => import('./own-node/config.ts'), 'showSetting')
+    .argument('<setting>', 'name of the setting, as `swarm config` lists it')
   below(config)('set', 'save a setting for later starts')
     .runs(() => import('./own-node/config-set.ts'), 'saveSetting')
     .argument('<setting>', 'name of the setting, as `swarm config` lists it')

@@ -22,6 +22,9 @@ export interface ProvidersFlags extends FieldFlags {
   measure?: true
 }
 
+const ADVERTS_NOTE =
+  'these are adverts, which may be out of date; `swarm machines` has the current state and your price'
+
 export async function showProviders(invocation: Invocation<ProvidersFlags>): Promise<void> {
   const { output } = invocation
   const isAboutGpus = MINIMA.some((key) => invocation.flags[key] !== undefined)
@@ -49,6 +52,7 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   const { connectedPeers, pools = [] } = await answer(client.status.$get())
   const hidden = found.providers.length - shown.length
   err.line(err.colors.dim(searchLine({ seen: found.seen - hidden, matched: found.matched - hidden }, connectedPeers)))
+  if (shown.length > 0) err.line(err.colors.dim(ADVERTS_NOTE))
   for (const line of refusalLines({ refusals: found.unfit }, '')) err.line(`  ${line}`)
   for (const failure of flags.wide === true ? found.failed : briefFailures(found.failed))
     err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)

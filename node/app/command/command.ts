@@ -133,12 +133,26 @@ export async function execute(program: Command, argv: string[]): Promise<number>
       return ExitCode.usage
     }
     const json = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined).includes('--json')
+    const command = findCommand(program, argv)
     return printFailure(
-      toUsageError(error, findCommand(program, argv), argv),
+      (await otherSettingError(error, command)) ?? toUsageError(error, command, argv),
       processOutput(json),
       (process.env['DEBUG'] ?? '').includes('swarm')
     )
   }
+}
+
+/** `provider set` has flags only for the settings that a running node can change. */
+async function otherSettingError(error: unknown, command: Command): Promise<UsageError | undefined> {
+  if (!(error instanceof CommanderError) || pathOf(command) !== 'swarm provider set') return undefined
+  const name = /unknown option '--([a-z-]+)/.exec(error.message)?.[1]
+  const { CONFIG_KEYS, nameOf } = await import('../../core/config/index.ts')
+  if (!CONFIG_KEYS.some((key) => nameOf(key) === name)) return undefined
+  return new UsageError(
+    `\`swarm provider set\` cannot change --${name}`,
+    `save it for the next start: swarm config set ${name} VALUE`,
+    { cause: error }
+  )
 }
 
 /** Turns an error of commander into a UsageError. Other errors stay as they are. */

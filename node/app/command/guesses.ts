@@ -4,7 +4,7 @@ import { UsageError } from './errors.ts'
 
 /** Commands with the words that also run them. Help and completion show only the command. */
 export const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
-  ps: ['list', 'ls', 'jobs list', 'jobs ls', 'jobs'],
+  ps: ['list', 'ls', 'jobs list', 'jobs ls', 'jobs', 'queue'],
   cancel: ['kill', 'jobs cancel'],
   logs: ['jobs logs'],
   'job stop': ['job cancel', 'job kill'],
@@ -13,7 +13,8 @@ export const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   friends: ['friend list', 'friend ls', 'friends list'],
   'friend remove': ['friends remove'],
   invite: ['friend add', 'friend invite'],
-  machines: ['machines list', 'machine list', 'machine'],
+  machines: ['machines list', 'machine list', 'machine', 'nodes'],
+  'map show': ['map status'],
   providers: ['provider list', 'provider ls', 'providers list']
 }
 

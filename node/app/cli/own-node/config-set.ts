@@ -22,6 +22,7 @@ import { printJson, warn } from '../../terminal/output.ts'
 /** Without a value, the setting gets its default again. */
 export async function saveSetting({ args: [name = '', text], flags, env, output }: Invocation<unknown>): Promise<void> {
   const key = keyOf(name)
+  if (key === 'dataDir') throw new UsageError(`${name} cannot be saved`, 'use --data-dir or SWARM_DATA_DIR')
   // The keys of config.json take bare numbers, as the file does.
   const parse = name === key ? parseSetting : parseWithUnit
   const value = text === undefined ? undefined : parse(key, text, name)
@@ -40,15 +41,17 @@ export async function saveSetting({ args: [name = '', text], flags, env, output 
   patchConfigFile(file, { [key]: value })
   if (key === 'sandbox' && value !== undefined && value !== 'full') for (const line of CONSENT) err.line(line)
   for (const warning of bareTimeWarnings({ [key]: text })) warn(err, warning)
-  if (sources[key] === 'environment') warn(err, `${variableOf(key)} is set, and takes precedence`)
+  const isOverridden = sources[key] === 'environment'
+  if (isOverridden) warn(err, `${variableOf(key)} is set, and takes precedence`)
   if (key === 'monthlyLimit') warn(err, 'to change the limit of a running node, use `swarm limit`')
   if (output.json) return printJson(output, { key, file })
-  err.line(`${text === undefined ? 'reset' : 'saved'} ${name} for the next start; a running node keeps its settings`)
+  const when = isOverridden ? `starts without ${variableOf(key)}` : 'the next start'
+  err.line(`${text === undefined ? 'reset' : 'saved'} ${name} for ${when}; a running node keeps its settings`)
 }
 
-function keyOf(name: string): ConfigKey {
+/** @throws UsageError if there is no such setting */
+export function keyOf(name: string): ConfigKey {
   const key = CONFIG_KEYS.find((each) => each === name || nameOf(each) === name)
-  if (key === 'dataDir') throw new UsageError(`${name} cannot be saved`, 'use --data-dir or SWARM_DATA_DIR')
   if (key !== undefined) return key
   const nearest = nearestName(name, [...CONFIG_KEYS.map(nameOf), ...CONFIG_KEYS])
   throw new UsageError(

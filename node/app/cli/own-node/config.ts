@@ -4,9 +4,11 @@ import { addUnit, type ConfigRow } from '../../../core/config/options.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
 import { configuredSocket } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { printJson, warn } from '../../terminal/output.ts'
+import { keyOf } from './config-set.ts'
 
 /** Prints the settings of the running node, or those that a node would have if it were started now. */
 export async function showConfig({ flags, env, output }: Invocation<unknown>): Promise<void> {
@@ -31,6 +33,18 @@ export async function showConfig({ flags, env, output }: Invocation<unknown>): P
     )
   )
   for (const warning of loaded.warnings) warn(err, warning)
+}
+
+/** Prints the value of one setting on stdout, and its source on stderr. */
+export async function showSetting({ args: [name = ''], flags, env, output }: Invocation<unknown>): Promise<void> {
+  const key = keyOf(name)
+  const loaded = loadConfig({ dataDir: flags.dataDir, apiSocket: flags.apiSocket }, env)
+  const rows = await withRunning(listConfig(loaded), configuredSocket(loaded.config))
+  const row = rows.find((each) => each.key === key)
+  if (row === undefined) throw new UsageError(`${name} cannot be shown`, '`swarm config` lists the settings')
+  if (output.json) return printJson(output, row)
+  output.out.line(addUnit(key, row.value))
+  output.err.line(output.err.colors.dim(`from: ${row.source}`))
 }
 
 /** The flags and variables of the running node count for as long as it runs. */

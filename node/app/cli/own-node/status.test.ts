@@ -63,3 +63,8 @@ test('a machine says which container images it runs, and how much disk they take
   t.regex(imagesOf(['off'], space) ?? '', /^none; .*--images off/)
   t.regex(imagesOf(['on']) ?? '', /doctor/)
 })
+
+test('own jobs that wait are listed apart from those that run', (t) => {
+  const status = statusOf({ activeJobs: ['j-1', 'j-2', 'j-3'], waitingJobs: ['j-2'] })
+  t.is(work(status)['own jobs'], '2 jobs running: j-1, j-3\n1 job waiting: j-2')
+})

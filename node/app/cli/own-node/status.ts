@@ -164,6 +164,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
         : `${momentText(settings.leasesEndAt, Date.now())}; jobs must finish by then`,
     exits: settings.exitsAt === undefined ? '' : momentText(settings.exitsAt, Date.now()),
     price: `${chargeText(settings)}${region}`,
+    'max term': duration(settings.maxTermMs),
     runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${others === '' ? '' : ` (on request: ${others})`}`,
     ...sandboxFields(provider),
     environments:
@@ -246,10 +247,18 @@ function queueText(queue: readonly QueuedView[]): string {
   return [...lines, ...(rest === 0 ? [] : [`and ${rest} more; --json lists all`])].join('\n')
 }
 
+function ownJobsText(active: readonly string[], waiting: readonly string[]): string {
+  const running = active.filter((job) => !waiting.includes(job))
+  const line = (jobs: readonly string[], state: string): string[] =>
+    jobs.length === 0 ? [] : [`${count(jobs.length, 'job')} ${state}: ${jobs.join(', ')}`]
+  return [...line(running, 'running'), ...line(waiting, 'waiting')].join('\n') || 'none'
+}
+
 export function work({
   provider: { leases, queue = [] },
   relaying,
   activeJobs,
+  waitingJobs = [],
   standing,
   pools = []
 }: NodeStatus): Fields {
@@ -268,6 +277,6 @@ export function work({
       relaying === undefined
         ? ''
         : `tunnels for ${count(relaying.pairs, 'pair')} of providers in other nodes' jobs; ${bytes(relaying.bytes)} since startup`,
-    'own jobs': activeJobs.length === 0 ? 'none' : `${count(activeJobs.length, 'job')}: ${activeJobs.join(', ')}`
+    'own jobs': ownJobsText(activeJobs, waitingJobs)
   }
 }

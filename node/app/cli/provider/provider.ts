@@ -12,6 +12,7 @@ import { connect, findNode, notRunning, rootsNodeBeside } from '../../connection
 import { internalError, UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
+import { duration } from '../../format/units.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { dataHosts, ifGiven, hours, images, region } from '../../submit/job/values.ts'
 import { allowText, offer } from '../own-node/status.ts'
@@ -95,8 +96,10 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
     )
   const { currency } = before?.provider.settings ?? configuredPrice(saved)
   const next = { ...saved, ...savedOffer(later) }
-  if ((patch.currency ?? patch.chargeFriends ?? currency) !== undefined)
+  const isAboutPrice = (flags.price ?? flags.chargeFriends ?? patch.allow ?? patch.offering) !== undefined
+  if (isAboutPrice && (patch.currency ?? patch.chargeFriends ?? currency) !== undefined)
     err.line(`price: ${chargeText(view?.settings ?? { ...configuredPrice(next), chargeFriends: next.chargeFriends })}`)
+  if (patch.maxTermMs !== undefined) err.line(`max term: ${duration(patch.maxTermMs)}`)
   if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
   err.line(
     client === undefined

@@ -40,6 +40,7 @@ import { detachedPrices } from '../../job-text/price-notes.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
+const NOT_QUEUED = 'without --wait TIME, the job is not queued: it fails if all providers are busy'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function run(given: Invocation<RunFlags>): Promise<number> {
@@ -153,6 +154,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     const { priced, lines } = await detachedPrices(client, job)
     if (output.json) printJson(output, { job, output: submitted.output, ...priced })
     for (const line of lines) err.line(line)
+    if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED))
     printJobGoesOn(err, job)
     return ExitCode.ok
   }
