@@ -58,6 +58,17 @@ export class EarlierJobs {
     return (await this.#options.listJobs({ ...query, plans: false, limit: 1 })).jobs[0]?.job
   }
 
+  /** A map's workers have its name, but the end of one says nothing about the map. */
+  async #refuseMap(word: string): Promise<void> {
+    const name = word.normalize()
+    const [latest] = (await this.#options.listJobs({ name, limit: 1 })).jobs
+    if (latest?.parent?.kind !== 'map' || latest.parent.name !== name) return
+    throw new NodeError(
+      NodeErrorCode.jobUnknown,
+      `--after ${name}: that is a map, not a job; to run a job after a map, make both steps of a pipeline`
+    )
+  }
+
   /**
    * Replaces the names of jobs with their ids, once. Marks the datasets that unfinished jobs may still write as pending.
    * @throws NodeError jobUnknown
@@ -66,6 +77,7 @@ export class EarlierJobs {
     asked: JobSubmission
   ): Promise<{ submission: JobSubmission; waitsFor: AwaitedJob[]; warnings: string[] }> {
     const node = { findNamed: async (word: string) => await this.named(word) }
+    for (const word of asked.after ?? []) await this.#refuseMap(word)
     const after: string[] = []
     // A script can try a whole chain with --dry-run, before any of its jobs exists.
     for (const word of asked.after ?? [])
