@@ -41,7 +41,8 @@ export function onQueued(turn: Turn, job: Job, { from, body }: Signed<Refusal>):
     return
   }
   const { queuedAt = [], waits, refused, awaited = [], moves = 0 } = turn.live(job.job)
-  if (!queuedAt.includes(from)) turn.updateLive(job.job, { queuedAt: [...queuedAt, from].slice(-MAX_QUEUES) })
+  if (!queuedAt.includes(from) && queuedAt.length < MAX_QUEUES)
+    turn.updateLive(job.job, { queuedAt: [...queuedAt, from] })
   if (body.attempt !== job.attempt) return
   const before = refused[from]
   if (job.state !== JobState.waiting || waits === undefined || before === undefined || !awaited.includes(from)) return

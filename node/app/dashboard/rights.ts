@@ -39,6 +39,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'POST /v1/jobs/forecast',
   'POST /v1/uploads',
   'PUT /v1/uploads/:upload/file',
+  'DELETE /v1/uploads/:upload',
   'POST /v1/uploads/:upload/run',
   'POST /v1/uploads/:upload/finetune',
   'POST /v1/uploads/:upload/finetune/quote',

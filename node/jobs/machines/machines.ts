@@ -116,10 +116,16 @@ export class Machines {
     const connected = this.#connected()
     const listed = [...this.#relations(connected).keys()]
     const stale = listed.filter((peer) => connected.has(peer) && this.#isOlder(peer, FRESH_MS.online))
-    const asked = stale.map(async (peer) => await this.#ask(peer))
+    const gone = listed.filter((peer) => !connected.has(peer) && this.#answers.get(peer)?.isOnline === true)
+    // Without a connection, a machine counts as offline until it answers again.
+    for (const peer of gone) this.#answers.delete(peer)
+    const asked = [
+      ...stale.map(async (peer) => await this.#ask(peer)),
+      ...gone.map(async (peer) => await this.#dial(peer, true))
+    ]
 
     const adverts = isPrivate ? await this.#findAdverts() : undefined
-    const skipped = new Set([p2p.self, ...connected.keys(), ...people.contacts.banned])
+    const skipped = new Set([p2p.self, ...connected.keys(), ...gone, ...people.contacts.banned])
     const contactOf = (peer: PeerId): number => known.all.get(peer)?.lastContactAt ?? 0
     const dialed = [...new Set([...listed, ...(adverts?.keys() ?? [])])]
       .filter((peer) => !skipped.has(peer))
@@ -128,11 +134,10 @@ export class Machines {
     await Promise.all([...asked, ...dialed])
   }
 
-  async #dial(peer: PeerId, hasAdvert: boolean): Promise<void> {
-    const wasOnline = this.#answers.get(peer)?.isOnline === true
-    const isDue = (): boolean => wasOnline || this.#isOlder(peer, FRESH_MS.offline)
+  async #dial(peer: PeerId, isLikelyOnline: boolean): Promise<void> {
+    const isDue = (): boolean => this.#isOlder(peer, FRESH_MS.offline)
     if (!isDue()) return
-    const queue = wasOnline || hasAdvert ? this.#dials.likely : this.#dials.unlikely
+    const queue = isLikelyOnline ? this.#dials.likely : this.#dials.unlikely
     await queue.run(peer, async () => (isDue() ? await this.#ask(peer) : undefined))
   }
 
@@ -236,7 +241,7 @@ export class Machines {
     const { lastContactAt, token, report = NO_REPORT } = known.all.get(peer) ?? {}
     const answer = this.#answers.get(peer)
     // A connection outlasts a power cut for a while, so a failed request counts more.
-    const isOnline = isConnected ? answer?.isOnline !== false : answer?.isOnline === true && !this.#asking.has(peer)
+    const isOnline = isConnected ? answer?.isOnline !== false : answer?.isOnline === true
     const isOverdue = isOnline && (report === NO_REPORT || (this.#asking.has(peer) && this.#isOlder(peer, OVERDUE_MS)))
     return {
       peer,

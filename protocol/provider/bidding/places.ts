@@ -51,6 +51,8 @@ export function tellPlace(turn: Turn, entry: Waiting, via: 'gossip' | 'direct'):
   if (queue === undefined) return {}
   // An update would postpone the next poll.
   if (entry.againMono !== undefined) return { queue }
+  // In a large network, a stranger's offer would get an answer from every busy provider.
+  if (via === 'gossip' && queue.place === undefined) return { queue }
   const told = via === 'direct' ? queue : (entry.told ?? NOT_TOLD)
   updateQueue(turn, { waiting: queueOf(turn).waiting.map((each) => (each === entry ? { ...each, told } : each)) })
   return { queue }

@@ -36,16 +36,19 @@ export function Finetune(): JSX.Element {
   )
 }
 
-/** Asking for the price again does not upload the same file again. */
-const uploads = new WeakMap<File, string>()
+/** The upload of the last quote, until its fine-tuning starts. The file may have changed since, so it is not reused. */
+let unused: string | undefined
 
 async function quoted(flags: object, form: FormData): Promise<Offer> {
   const file = form.get('examples') as File
-  const id = uploads.get(file) ?? (await upload([{ path: file.name, file }], () => {}))
-  uploads.set(file, id)
+  if (unused !== undefined) await ask('DELETE', `uploads/${unused}`)
+  const id = await upload([{ path: file.name, file }], () => {})
+  unused = id
   const request = { ...flags, file: file.name }
   const quote = await ask<Quote>('POST', `uploads/${id}/finetune/quote`, request)
-  const start = async (): Promise<void> =>
+  const start = async (): Promise<void> => {
     await submitAndShow(`uploads/${id}/finetune`, { ...request, prices: quote.prices })
+    unused = undefined
+  }
   return { quote: { ...quote, summary: `Read ${quote.summary}.` }, start }
 }

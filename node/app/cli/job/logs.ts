@@ -18,7 +18,7 @@ export async function showLogs(invocation: Invocation<LogsFlags>): Promise<void>
   const { flags, output } = invocation
   if (output.json && flags.raw === true)
     throw new UsageError('--raw cannot be combined with --json: remove one of them')
-  const { client, job } = await connectToOneJob(invocation)
+  const { client, job } = await connectToOneJob(invocation, { mayBeWorker: true })
   const form = output.json ? 'json' : flags.raw === true ? 'raw' : 'labelled'
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   if (!output.json && view.phase !== 'ended' && view.startedAt === undefined && (view.logParts ?? []).length === 0) {

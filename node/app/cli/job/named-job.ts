@@ -8,12 +8,20 @@ import { isJobId, resolveJob } from '../../connection/resolve-job.ts'
 import { isMapWorker } from '../../format/job-rows.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
+import { warn } from '../../terminal/output.ts'
 import { listWorkloads, workloadCommand } from './workloads.ts'
 
 type Connection = Awaited<ReturnType<typeof connectTo>>
 
-/** The name of a step, of a trial and of a service's replica means that job. @throws UsageError */
-export async function connectToOneJob(invocation: Invocation<unknown>): Promise<Connection & { job: string }> {
+/**
+ * The name of a step, of a trial and of a service's replica means that job.
+ * @param mayBeWorker whether a map's name gives its newest worker with a note, instead of an error
+ * @throws UsageError
+ */
+export async function connectToOneJob(
+  invocation: Invocation<unknown>,
+  { mayBeWorker = false } = {}
+): Promise<Connection & { job: string }> {
   const node = await connectTo(invocation)
   const { client } = node
   const word = (invocation.args[0] ?? '').normalize()
@@ -27,8 +35,10 @@ export async function connectToOneJob(invocation: Invocation<unknown>): Promise<
   const { jobs } = (await answer(client.jobs.$get({ query: { id: job, limit: '1' } }))) as GroupedPage
   const view = jobs.find((one) => one.job === job)
   // The workers of a map have its name.
-  if (view?.name === word && isMapWorker(view))
-    throw await refusal(client, { kind: 'map', name: word }, view.parent?.name ?? word, where)
+  if (view?.name !== word || !isMapWorker(view)) return { ...node, job }
+  const error = await refusal(client, { kind: 'map', name: word }, view.parent?.name ?? word, where)
+  if (!mayBeWorker) throw error
+  warn(invocation.output.err, `'${plain(word)}' is a map, and ${job} is only its newest worker; ${error.hint}`)
   return { ...node, job }
 }
 

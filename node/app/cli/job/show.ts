@@ -48,7 +48,7 @@ type Story = Omit<JobEventHistory, 'receipts'> & { receipts: ReceiptJson[] }
 /** Prints a summary or, if asked for, the events or the time that each step took. */
 export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> {
   const { flags, output } = invocation
-  const { client, job } = await connectToOneJob(invocation)
+  const { client, job } = await connectToOneJob(invocation, { mayBeWorker: true })
   const story: Story = await answer(client.jobs[':job'].story.$get({ param: { job } }))
   const { holders } = await holdersOf(client, job)
   const deletion = deletionLines(holders)

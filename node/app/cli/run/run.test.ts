@@ -351,7 +351,7 @@ test('a job is named after the program that it runs', (t) => {
   for (const line of ['mpiexec -n 4 prog 10', 'mpirun --bind-to none --oversubscribe -np 4 python src/prog.py'])
     t.is(jobName(line.split(' '), ''), 'prog')
   t.is(jobName(['???'], ''), 'job')
-  const commands = { 'sleep 600': 'sleep', '/bin/sleep 1h': 'sleep', 'make prepare': 'prepare' }
+  const commands = { 'sleep 600': 'sleep', '/bin/sleep 1h': 'sleep', 'make 3d-model': '3d-model' }
   for (const [command, name] of Object.entries(commands)) t.is(jobName(command.split(' '), ''), name, command)
   t.is(jobName(['python', '01_prepare.py'], '01_prepare.py'), '01_prepare')
 })

@@ -81,7 +81,7 @@ function operand([interpreter = '', ...args]: readonly string[]): string | undef
 /** The default name of a job. An argument that is a number names nothing, so `sleep 600` is `sleep`. */
 export function jobName(command: readonly string[], entry: string): string {
   const name = workloadName(command, entry)
-  const isNumber = entry === '' && !isMpiLauncher(command) && /^\d/.test(name)
+  const isNumber = entry === '' && !isMpiLauncher(command) && /^[\d.]+[smhd]?$/.test(name)
   return isNumber ? workloadName(command.slice(0, 1), '') : name
 }
 
