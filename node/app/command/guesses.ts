@@ -15,6 +15,8 @@ export const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   invite: ['friend add', 'friend invite'],
   machines: ['machines list', 'machine list', 'machine', 'nodes'],
   'map show': ['map status'],
+  'provider pause': ['pause'],
+  'provider resume': ['resume'],
   providers: ['provider list', 'provider ls', 'providers list']
 }
 

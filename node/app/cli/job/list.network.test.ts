@@ -153,7 +153,7 @@ test.serial('the name of a map or study does not stand for one of its jobs', asy
   await until(() => node.jobs().length > 0, TIMEOUT_MS, 20)
   await swarm('map stop m')
   await until(() => node.jobs().every(({ phase }) => phase === 'ended'), TIMEOUT_MS, 20)
-  for (const line of ['job result m -o got'])
+  for (const line of ['job result m -o got', 'job wait m'])
     t.regex(await swarm(line, 2), /'m' is a map, not a job.*swarm map show m.*results are in .*swarm ps m/s)
   t.regex(await swarm('run --detach --after m -- true', 2), /is a map, not a job/)
   t.regex(await swarm('job show m'), /j-[0-9a-f]{16}/)
