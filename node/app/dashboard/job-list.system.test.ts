@@ -32,7 +32,7 @@ for (const width of [1300, 390])
 
     await page.getByRole('link', { name: 'Jobs', exact: true }).click()
     await rowsOf('Jobs').filter({ hasText: '744/1200 pieces, 9 failed' }).waitFor()
-    t.deepEqual(await rowsOf('Jobs').getByRole('link').allTextContents(), ['train', 'digits', 'qwen3-8b', 'thumbnails'])
+    t.deepEqual(await rowsOf('Jobs').getByRole('link').allTextContents(), ['qwen3-8b', 'thumbnails', 'train', 'digits'])
 
     await page.getByRole('link', { name: 'qwen3-8b' }).click()
     await page.getByRole('heading', { name: 'Service', exact: true }).waitFor()

@@ -8,8 +8,7 @@ import type {
   AttachTarget,
   EarlierSubmission,
   Forecast,
-  JobPage,
-  JobQuery,
+  ListedJob,
   JobResult,
   JobSubmission,
   JobView,
@@ -17,6 +16,8 @@ import type {
   ReceiptView,
   Span
 } from '../../jobs/job.ts'
+import type { HistoryPage, HistoryQuery } from '../../jobs/history/pages.ts'
+import { groupKey, ParentIndex } from '../../jobs/history/parent-index.ts'
 import { matchesQuery, newestFirst } from '../../jobs/history/query.ts'
 import { Parties } from '../../jobs/people/parties.ts'
 import type { PeopleView } from '../../jobs/people/people.ts'
@@ -445,9 +446,13 @@ function duplexPair(): [Duplex, Duplex] {
 }
 
 /** A page of jobs that are all in memory. */
-function pageOf(jobs: readonly JobView[], query: JobQuery): JobPage {
-  const { limit = Infinity, before } = query
-  const sorted = jobs.toSorted(newestFirst)
+function pageOf(jobs: readonly ListedJob[], query: HistoryQuery): HistoryPage {
+  const { limit = Infinity, before, within, olderThan } = query
+  if (query.totals === true) return { jobs: [], totals: new ParentIndex().totals(jobs) }
+  const sorted = jobs
+    .filter((job) => within?.includes(groupKey(job)) !== false)
+    .filter((job) => olderThan === undefined || newestFirst(olderThan, job) < 0)
+    .toSorted(newestFirst)
   const start = before === undefined ? 0 : sorted.findIndex(({ job }) => job === before) + 1
   const found = sorted.slice(start).filter((job) => matchesQuery(job, query))
   const page = found.slice(0, limit)
