@@ -1,0 +1,105 @@
+/** Predicts what firmware and systemd's stub measure when they boot a unified kernel image. */
+import { createHash } from 'node:crypto'
+import { AttestationError } from './errors.ts'
+import type { Measurements } from './schema.ts'
+
+/** In the order in which the stub measures them, whatever their order in the file. */
+const MEASURED = ['.linux', '.osrel', '.cmdline', '.initrd', '.uname', '.sbat']
+/** The stub's own code and data, and signatures. Any other section might be measured by some stub. */
+const UNMEASURED = /^\.(text|rodata|rdata|data|bss|reloc|sdmagic|dynamic|dynsym|rela|pcrsig)$/
+const PE_SIGNATURE = 0x4550
+const PE32_PLUS = 0x20b
+const SECTION_HEADER_BYTES = 40
+/** Offsets in the optional header. */
+const Field = { headerBytes: 60, checksum: 64, directories: 108, certificates: 144, end: 152 } as const
+
+interface Section {
+  name: string
+  start: number
+  /** In memory. */
+  size: number
+  /** In the file, with padding. */
+  raw: Buffer
+}
+
+interface Executable {
+  sections: Section[]
+  /** The Authenticode digest, which leaves out the checksum and the signatures. */
+  digest: Buffer
+}
+
+export function measurementsOf(image: Buffer): Measurements {
+  const { sections, digest } = parseExecutable(image)
+  const kernel = contentOf(sections, '.linux')
+  if (!kernel) throw notAnImage('it has no section .linux')
+  const unknown = sections.find(({ name }) => !MEASURED.includes(name) && !UNMEASURED.test(name))
+  if (unknown) {
+    const name = unknown.name.replace(/[^!-~]/g, '?')
+    throw new AttestationError(`Swarm cannot predict how the section ${name} is measured. Build the image without it.`)
+  }
+  const firmware = [sha256('Calling EFI Application from Boot Option'), sha256(Buffer.alloc(4)), digest]
+  const stub = MEASURED.flatMap((name) => {
+    const content = contentOf(sections, name)
+    return content ? [sha256(`${name}\0`), sha256(content)] : []
+  })
+  // Up to version 257, the stub has the firmware load the kernel, which measures it too.
+  return { pcr4: [extended([...firmware, parseExecutable(kernel).digest]), extended(firmware)], pcr11: extended(stub) }
+}
+
+/** The stub ignores an empty section. */
+function contentOf(sections: Section[], name: string): Buffer | undefined {
+  const [section, second] = sections.filter((candidate) => candidate.name === name)
+  if (second) throw notAnImage(`it has several sections ${name}`)
+  return section?.size ? slice(section.raw, 0, section.size) : undefined
+}
+
+function parseExecutable(file: Buffer): Executable {
+  if (file.toString('latin1', 0, 2) !== 'MZ') throw notAnImage('it or its kernel is not an EFI program')
+  const coffAt = slice(file, 0x3c, 4).readUInt32LE()
+  const coff = slice(file, coffAt, 24)
+  const optionalAt = coffAt + coff.length
+  const optional = slice(file, optionalAt, coff.readUInt16LE(20))
+  const isPe64 = coff.readUInt32LE() === PE_SIGNATURE && optional.length >= Field.end
+  if (!isPe64 || optional.readUInt16LE() !== PE32_PLUS || optional.readUInt32LE(Field.directories) < 5) {
+    throw notAnImage('it or its kernel is not a 64-bit EFI program')
+  }
+  const headers = slice(file, 0, optional.readUInt32LE(Field.headerBytes))
+  const sections = Array.from({ length: coff.readUInt16LE(6) }, (_, index): Section => {
+    const entry = slice(headers, optionalAt + optional.length + index * SECTION_HEADER_BYTES, SECTION_HEADER_BYTES)
+    const start = entry.readUInt32LE(20)
+    const name = entry.toString('latin1', 0, 8).replace(/\0+$/, '')
+    return { name, start, size: entry.readUInt32LE(8), raw: slice(file, start, entry.readUInt32LE(16)) }
+  })
+
+  const hash = createHash('sha256')
+    .update(headers.subarray(0, optionalAt + Field.checksum))
+    .update(headers.subarray(optionalAt + Field.checksum + 4, optionalAt + Field.certificates))
+    .update(headers.subarray(optionalAt + Field.end))
+  let hashedBytes = headers.length
+  for (const { raw } of sections.toSorted((a, b) => a.start - b.start)) {
+    hashedBytes += raw.length
+    if (hashedBytes > file.length) throw notAnImage('its sections overlap')
+    hash.update(raw)
+  }
+  const signatureBytes = optional.readUInt32LE(Field.certificates + 4)
+  hash.update(slice(file, hashedBytes, file.length - hashedBytes - signatureBytes))
+  return { sections, digest: hash.digest() }
+}
+
+function slice(bytes: Buffer, start: number, length: number): Buffer {
+  if (length < 0 || start + length > bytes.length) throw notAnImage('it is cut off or damaged')
+  return bytes.subarray(start, start + length)
+}
+
+/** The value of a register that starts at zero and is extended with these digests. */
+function extended(digests: Buffer[]): string {
+  return digests.reduce((value, digest) => sha256(Buffer.concat([value, digest])), Buffer.alloc(32)).toString('hex')
+}
+
+function sha256(data: Buffer | string): Buffer {
+  return createHash('sha256').update(data).digest()
+}
+
+function notAnImage(reason: string): AttestationError {
+  return new AttestationError(`The file is not a unified kernel image: ${reason}.`)
+}

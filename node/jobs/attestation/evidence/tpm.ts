@@ -1,0 +1,129 @@
+/** Asks this machine's TPM, with tpm2-tools. */
+import { execFile } from 'node:child_process'
+import { mkdtempDisposable, readFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { AttestationError } from './errors.ts'
+import { type Evidence, EvidenceSchema, type Identity, IdentitySchema, MACHINE_PCRS, QUOTED_PCRS } from './schema.ts'
+
+const TIMEOUT_MS = 60_000
+const PCR_BYTES = 32
+const AZURE_KEY = '0x81000003'
+const AZURE_REPORT = '0x1400001'
+/** The TPM derives the same key from these each time. `restricted` keeps it from signing forged quotes. */
+const KEY_TEMPLATE = [
+  '--hierarchy=e',
+  '--key-algorithm=rsa2048:rsassa-sha256:null',
+  '--attributes=fixedtpm|fixedparent|sensitivedataorigin|userwithauth|restricted|sign'
+]
+
+export async function takeQuote(qualifying: Buffer, signal: AbortSignal): Promise<Evidence> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'swarm-tpm-'))
+  const tools = new Tools(folder.path, signal)
+  const { handle, key } = await tools.loadKey()
+  await tools.runAndFlush('tpm2_quote', [
+    `--key-context=${handle}`,
+    `--pcr-list=sha256:${QUOTED_PCRS.join()}`,
+    `--qualification=${qualifying.toString('hex')}`,
+    '--hash-algorithm=sha256',
+    '--message=message',
+    '--signature=signature',
+    '--format=plain',
+    '--pcr=pcrs',
+    '--pcrs_format=values'
+  ])
+  return EvidenceSchema.parse({
+    key,
+    message: await tools.readBase64('message'),
+    signature: await tools.readBase64('signature'),
+    pcrs: await tools.readPcrs(QUOTED_PCRS)
+  })
+}
+
+export async function readIdentity(): Promise<Identity> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'swarm-tpm-'))
+  const tools = new Tools(folder.path)
+  const { handle, key } = await tools.loadKey()
+  await tools.run('tpm2_pcrread', [`sha256:${MACHINE_PCRS.join()}`, '--output=pcrs'])
+  const identity = IdentitySchema.parse({ key, pcrs: await tools.readPcrs(MACHINE_PCRS) })
+  if (handle !== AZURE_KEY) return identity
+  await tools.run('tpm2_nvread', [AZURE_REPORT, '--hierarchy=o', '--output=report'])
+  return { ...identity, hardwareReport: await tools.readBase64('report') }
+}
+
+/** Runs the tools in a folder, through whose files they exchange data. */
+class Tools {
+  readonly #folder: string
+  readonly #signal: AbortSignal | undefined
+  readonly #tcti: string = process.env['TPM2TOOLS_TCTI'] || 'device:/dev/tpmrm0'
+
+  constructor(folder: string, signal?: AbortSignal) {
+    this.#folder = folder
+    this.#signal = signal
+  }
+
+  async loadKey(): Promise<{ handle: string; key: string }> {
+    const isAzure = (await this.#has('nv-index', AZURE_REPORT)) && (await this.#has('persistent', AZURE_KEY))
+    const output = ['--format=der', '--output=key']
+    if (isAzure) await this.run('tpm2_readpublic', [`--object-context=${AZURE_KEY}`, ...output])
+    else await this.runAndFlush('tpm2_createprimary', [...KEY_TEMPLATE, '--key-context=key.ctx', ...output])
+    return { handle: isAzure ? AZURE_KEY : 'key.ctx', key: await this.readBase64('key') }
+  }
+
+  async readBase64(file: string): Promise<string> {
+    return await readFile(join(this.#folder, file), 'base64')
+  }
+
+  async readPcrs(indexes: readonly number[]): Promise<Record<string, string>> {
+    const values = await readFile(join(this.#folder, 'pcrs'))
+    if (values.length !== indexes.length * PCR_BYTES) {
+      throw new AttestationError("The TPM has no SHA-256 bank. Switch it on in the firmware's settings.")
+    }
+    return Object.fromEntries(
+      indexes.map((pcr, i) => [pcr, values.toString('hex', i * PCR_BYTES, (i + 1) * PCR_BYTES)])
+    )
+  }
+
+  /** Without a resource manager, keys stay loaded, and a TPM may have room for only three. */
+  async runAndFlush(tool: string, args: string[]): Promise<void> {
+    await this.run(tool, args)
+    await this.run('tpm2_flushcontext', ['--transient-object'])
+  }
+
+  async run(tool: string, args: string[]): Promise<string> {
+    try {
+      const { stdout } = await promisify(execFile)(tool, args, {
+        cwd: this.#folder,
+        env: { PATH: process.env['PATH'], TPM2TOOLS_TCTI: this.#tcti },
+        signal: this.#signal,
+        timeout: TIMEOUT_MS,
+        killSignal: 'SIGKILL'
+      })
+      return stdout
+    } catch (cause) {
+      this.#signal?.throwIfAborted()
+      throw new AttestationError(this.#explain(tool, cause as Failure), { cause })
+    }
+  }
+
+  async #has(kind: string, handle: string): Promise<boolean> {
+    const listed = await this.run('tpm2_getcap', [`handles-${kind}`])
+    return listed.split(/\s+/).some((word) => Number(word) === Number(handle))
+  }
+
+  #explain(tool: string, { code, killed, stderr = '' }: Failure): string {
+    if (code === 'ENOENT') return `${tool} is not installed. Install the package tpm2-tools.`
+    if (killed) return `The TPM did not answer ${tool} within ${TIMEOUT_MS / 1000} s.`
+    if (stderr.includes('Could not load tcti')) {
+      return `No TPM 2.0 can be opened at ${this.#tcti}. Switch it on in the settings of the firmware or virtual machine.`
+    }
+    return `${tool} failed: ${/^ERROR: (.*)/m.exec(stderr)?.[1] ?? stderr.trim()}`
+  }
+}
+
+interface Failure {
+  code?: string | number
+  killed?: boolean
+  stderr?: string
+}
