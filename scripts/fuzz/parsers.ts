@@ -1,3 +1,4 @@
+import { ATTESTATION_PARSERS } from './attestation-parsers.ts'
 import type { Parser } from './fuzz.ts'
 import { IMAGE_PARSERS } from './image-parsers.ts'
 import { MONITOR_PARSERS } from './monitor-parsers.ts'
@@ -5,4 +6,10 @@ import { TEXT_PARSERS } from './text-parsers.ts'
 import { WIRE_PARSERS } from './wire-parsers.ts'
 
 /** All parsers that `npm run fuzz` and the unit test try. */
-export const PARSERS: readonly Parser[] = [...TEXT_PARSERS, ...IMAGE_PARSERS, ...WIRE_PARSERS, ...MONITOR_PARSERS]
+export const PARSERS: readonly Parser[] = [
+  ...TEXT_PARSERS,
+  ...IMAGE_PARSERS,
+  ...WIRE_PARSERS,
+  ...MONITOR_PARSERS,
+  ...ATTESTATION_PARSERS
+]
