@@ -30,9 +30,11 @@ declare -A PACKAGES=(
   [rsync]=rsync
   [skopeo]=skopeo
   [strace]=strace
+  [swtpm]=swtpm
   [systemd]=systemd-analyze
   [tini]=/usr/bin/tini
   [tinyproxy]=tinyproxy
+  [tpm2-tools]=tpm2_quote
   [ufw]=ufw
   [xz-utils]=xz
 )
