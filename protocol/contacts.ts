@@ -8,8 +8,15 @@ export interface Contacts {
   friends: Readonly<Record<PeerId, string>>
   /** Peers that get no jobs: those that are banned, and those whose join token was revoked. */
   banned: readonly PeerId[]
+  /** Machines that have proved a listed image with a TPM quote, with the image's name. Default: none. */
+  attested?: Readonly<Record<PeerId, string>>
   /** Set to this peer while the lists may be outdated. Jobs then go nowhere else. */
   confinedTo?: PeerId
 }
+
+/** In a rule, the attested machines, unless a friend has this name. */
+export const ATTESTED = 'attested'
+/** Always the attested machines, since no name can begin with `@`. */
+export const ALWAYS_ATTESTED = '@attested'
 
 export type Relation = 'mine' | 'friend' | 'stranger'

@@ -82,7 +82,7 @@ export interface AudienceRule {
   label: string
   /** `friends` includes `mine`. */
   group?: 'mine' | 'friends'
-  /** Friends, as `Contacts.friends` names them. */
+  /** Friends, as `Contacts.friends` names them, or the attested machines. To older versions, those are no friend. */
   names: string[]
   peers: PeerId[]
 }

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import { ResultPlaces } from '../files/data/result-places.ts'
+import { Attestation } from './attestation/attestation.ts'
 import { Audit } from './audit/audit.ts'
 import { OPEN_NETWORK } from '../../protocol/network/names.ts'
 import { connect } from './running/assembly/connection.ts'
@@ -114,10 +115,19 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const { checkInMs = CHECK_IN_MS } = overrides
   const ownerLink = new OwnerLink({
     ...{ ...made, checkInMs, onChange: onPeople, about: () => ready.poolRole?.about },
+    quote: overrides.quote,
     onJoined: ({ peer, name }) => made.events.emit({ event: 'token:joined', peer, name })
   })
   const ownTokens = new OwnTokens(join(made.config.dataDir, 'tokens.json'), onPeople)
+  const attestation = new Attestation({
+    file: join(made.config.dataDir, 'attestation.json'),
+    network: made.config.network,
+    self: made.self,
+    now,
+    onChange: onPeople
+  })
   const tokens: TokenNode = new TokenNode({
+    attestation,
     ...{ ...made, own: ownTokens, ownerLink, people: known, secret: made.closedNetwork?.secret },
     ...{ now, stateOf, checkInMs }
   })
@@ -151,6 +161,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     secret: made.closedNetwork?.secret,
     name,
     members,
+    attested: () => attestation.verdicts,
     ...{ p2p: made.p2p, client: made.client }
   })
   const pool = (action: PoolAction): void => ready.poolRole?.act?.(action)
@@ -272,6 +283,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const node = new RunningNode({
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
     ...{ audit, tokens, ownerLink, poolRole },
+    attestation,
     limit,
     machines,
     trust,

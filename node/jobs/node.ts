@@ -15,6 +15,7 @@ import type { Maintainers } from '../network/maintainers/maintainers.ts'
 import type { DataNode } from '../files/data/data-node.ts'
 import type { LogEvent } from '../core/events/events.ts'
 import type { VolumesNode } from './volumes/own-volumes.ts'
+import type { Attestation } from './attestation/attestation.ts'
 import type { Bills } from './bills/bills.ts'
 import type { Missed } from './hosted/passed-by.ts'
 import type { Invited } from './invitations/invited.ts'
@@ -261,6 +262,8 @@ export interface SwarmNode {
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
   /** Tokens with which fresh machines join as this node's providers. */
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
+  /** The images and machines that `--only attested` accepts. */
+  readonly attestation: Pick<Attestation, 'view' | 'addImage' | 'addMachine' | 'remove'>
   readonly ownerLink: Pick<OwnerLink, 'refused' | 'view' | 'whyNoAdmission'>
   readonly wallet: Pick<Wallet, 'info' | 'claims' | 'view' | 'setup' | 'claim' | 'withdraw' | 'send'>
 

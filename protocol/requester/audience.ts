@@ -1,13 +1,25 @@
 /** Which providers may see a job (README, section 5.3). */
-import type { Contacts, Relation } from '../contacts.ts'
+import { ALWAYS_ATTESTED, ATTESTED, type Contacts, type Relation } from '../contacts.ts'
 import type { AudienceRule } from '../job-spec.ts'
 import type { PeerId } from '../messages/messages.ts'
+import { ownValue } from '../own-value.ts'
 
 export const NO_CONTACTS: Contacts = Object.freeze({ mine: [], friends: {}, banned: [] })
 
 export function relationOf({ mine, friends }: Contacts, peer: PeerId): Relation {
   if (mine.includes(peer)) return 'mine'
   return Object.hasOwn(friends, peer) ? 'friend' : 'stranger'
+}
+
+/** Whether a name in a rule stands for the attested machines. */
+export function meansAttested({ friends }: Contacts, name: string): boolean {
+  return name === ALWAYS_ATTESTED || (name === ATTESTED && !Object.values(friends).includes(name))
+}
+
+/** What a plan records of a provider. */
+export function classify(contacts: Contacts, peer: PeerId): { relation: Relation; attestedImage?: string } {
+  const attestedImage = ownValue(contacts.attested ?? {}, peer)
+  return { relation: relationOf(contacts, peer), ...(attestedImage !== undefined && { attestedImage }) }
 }
 
 /** The providers that all rules allow, without banned ones. Undefined if the job may be offered to the whole network. */
@@ -31,6 +43,8 @@ export function withPoolProviders(
   rule: AudienceRule,
   providers: ReadonlyArray<{ peer: PeerId; pool?: PeerId }>
 ): AudienceRule {
+  // A quote speaks only for the machine that made it.
+  if (rule.names.some((name) => meansAttested(contacts, name))) return rule
   const allowed = peersOf(contacts, rule)
   const named = providers.filter(
     ({ pool }) => pool !== undefined && allowed.has(pool) && !contacts.banned.includes(pool)
@@ -38,7 +52,11 @@ export function withPoolProviders(
   return named.length === 0 ? rule : { ...rule, peers: [...rule.peers, ...named.map(({ peer }) => peer)] }
 }
 
-function peersOf({ mine, friends }: Contacts, { group, names, peers }: AudienceRule): Set<PeerId> {
+function peersOf(contacts: Contacts, { group, names, peers }: AudienceRule): Set<PeerId> {
+  const { mine, friends, attested = {} } = contacts
+  // With other words, it is a stored rule whose friend of that name is gone.
+  const isAlone = group === undefined && names.length === 1 && peers.length === 0
+  if (isAlone && meansAttested(contacts, names[0] ?? '')) return new Set(Object.keys(attested))
   const named = Object.entries(friends).filter(([, name]) => group === 'friends' || names.includes(name))
   return new Set([...(group === undefined ? [] : mine), ...named.map(([peer]) => peer), ...peers])
 }

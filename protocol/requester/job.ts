@@ -39,6 +39,8 @@ export interface PlanRow {
   role: 'member' | 'spare' | 'reserve'
   /** Whose machine it was when the plan was made. Absent in jobs of older versions. */
   relation?: Relation
+  /** The image that it had proved when the plan was made. */
+  attestedImage?: string
   units: UnitId[]
   model: string
   priceMicroPerGpuHour: number

@@ -93,6 +93,9 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'own remove': [['anna', /not marked/]],
   'project add': [['ci --hours 1', /already exists/]],
   'project remove': [['other', /no project/]],
+  'attest add-image': [['v1 train.py', /kernel image/]],
+  'attest add-machine': [['rack train.py', /not a machine's identity/]],
+  'attest remove': [['rack', /no image or machine/]],
   'token create': [['--mine --expires soon', /soon/]],
   'token revoke': [['token-00000000', /no join token/]],
   'network new': [['My.Lab', /My\.Lab/]],
@@ -123,7 +126,7 @@ export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> =
     map watch, tune list, tune show, tune watch, tune schema, pipeline list, pipeline show, pipeline watch, status,
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
-    peers, maintainer check, doctor, config, key, completion`
+    peers, maintainer check, doctor, config, config get, key, completion, attest, attest identify`
     .trim()
     .split(/,\s+/),
   'it only connects to a running job': [

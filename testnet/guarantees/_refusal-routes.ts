@@ -40,6 +40,9 @@ const statement = {
   ...{ totals: [], receipts: [], paid: [], disputed: [], unsigned: [] }
 }
 
+const PCR = '0'.repeat(64)
+const UNREADABLE_KEY = { key: 'AAAA', pcrs: { 0: PCR, 1: PCR, 2: PCR, 3: PCR } }
+
 export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'PUT /v1/limit': [{ body: { limit: { micro: 1, currency: 'coins' } }, error: /currency/ }],
   'PUT /v1/dashboard/network': [{ body: { host: 'elsewhere' }, error: /not an address of this machine/ }],
@@ -68,6 +71,9 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'DELETE /v1/people/own/:who': [{ param: 'anna', error: /not marked/ }],
   'PUT /v1/privacy': [{ body: { only: 'anna,nobody' }, error: NO_FRIEND }],
   'POST /v1/people/tokens': [{ body: { mine: true, expiresAt: 1 }, error: /in the future/ }],
+  'PUT /v1/attestation/images/:name': [{ param: 'v1', body: { pcr4: [], pcr11: '' }, error: /pcr/ }],
+  'PUT /v1/attestation/machines/:name': [{ param: 'rack', body: { identity: UNREADABLE_KEY }, error: /key/ }],
+  'DELETE /v1/attestation/:name': [{ param: 'rack', error: /no image or machine/ }],
   'DELETE /v1/people/tokens/:who': [{ param: 'token-00000000', error: /no join token/ }],
   'POST /v1/people/projects': [{ body: { name: 'ci', unitMs: 1, endsAt: FUTURE }, error: /already exists/ }],
   'DELETE /v1/people/projects/:who': [{ param: 'other', error: /no project/ }],

@@ -6,7 +6,7 @@ import type { Invocation } from '../command/command.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { ensureNode } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
-import { coverageText, deletionText, NOT_PROOF, untilText } from '../format/deletion.ts'
+import { coverageText, deletionText, NOT_PROOF, untilText, relationText } from '../format/deletion.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { dateTime, shortPeer } from '../format/units.ts'
@@ -32,7 +32,8 @@ const CSV_COLUMNS: Record<string, (holder: DatasetTrailJson['holders'][number]) 
   from_history: ({ isFromHistory }) => String(isFromHistory),
   // As JSON, because a signature that begins with + would be escaped as a formula.
   statement: ({ statement }) => statement && JSON.stringify(statement),
-  receipts: ({ receipts }) => receipts.map(({ envelope }) => envelope).join(' ')
+  receipts: ({ receipts }) => receipts.map(({ envelope }) => envelope).join(' '),
+  attested_image: ({ attestedImage }) => attestedImage
 }
 
 export async function whereData(invocation: Invocation<{ csv?: true }>): Promise<void> {
@@ -72,7 +73,7 @@ function printTrail(output: Output, trail: DatasetTrailJson): void {
     printTable(out, trail.holders, [
       { head: 'PROVIDER', least: 10, cell: providerText },
       { head: 'PEER', leaveOut: 2, cell: ({ peer }) => shortPeer(peer) },
-      { head: 'RELATION', cell: ({ relation }) => relation },
+      { head: 'RELATION', cell: relationText },
       { head: 'CLAIMED REGION', leaveOut: 3, cell: ({ region }) => plain(region) },
       { head: 'JOB', cell: ({ job }) => job },
       { head: 'FROM', leaveOut: 5, cell: ({ fromAt }) => dateTime(fromAt) },

@@ -3,6 +3,7 @@ import { Command, Option } from 'commander'
 import { ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
+import { addAttestCommands } from './attest/commands.ts'
 import { addBackupCommands } from './backup/commands.ts'
 import { addWalletCommands } from './wallet/commands.ts'
 import { CURRENCY_ARGUMENT } from '../command/amount.ts'
@@ -134,6 +135,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
 
 function addNetworkGroup(program: Command): void {
   addPeopleCommands(program)
+  addAttestCommands(program)
   addNetworkCommands(program)
   below(program)('peers', 'list connected peers')
     .runs(() => import('./own-node/peers.ts'), 'showPeers')

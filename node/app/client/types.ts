@@ -488,6 +488,8 @@ export interface JoinToken {
   id: string
   /** whether its machines count for `--only mine` */
   mine: boolean
+  /** it admits only listed machines that have booted a listed image */
+  attested?: true | undefined
   createdAt: number
   /** no machine can join later; those that joined stay until the token is revoked */
   expiresAt: number
@@ -1104,6 +1106,8 @@ export interface DataHolder {
   region: string
   /** at its first award */
   relation: 'mine' | 'friend' | 'stranger' | 'unknown'
+  /** the image that it had proved with a TPM quote at its first award */
+  attestedImage?: string | undefined
   /** a spare got an award but no commit */
   role: 'member' | 'spare'
   attempts: Array<number>
@@ -2021,6 +2025,8 @@ export interface Operations {
         relation: 'self' | 'mine' | 'friend' | 'member'
         /** the friend who owns it */
         friend?: string | undefined
+        /** the image that it has proved with a TPM quote */
+        attestedImage?: string | undefined
         /** if not, the other fields are those of the last contact */
         isOnline: boolean
         /** absent if there was none */
@@ -2453,6 +2459,7 @@ export interface Operations {
     body: {
       expiresAt: number
       mine?: boolean | undefined
+      attested?: boolean | undefined
     }
     answer: {
       id: string
@@ -2467,6 +2474,215 @@ export interface Operations {
       token: JoinToken
       /** machines that were unreachable */
       untold: Array<string>
+    }
+  }
+  /** List the images and machines that `--only attested` accepts, with verdicts and refusals */
+  'GET /v1/attestation': {
+    answer: {
+      images: Array<{
+        /** with and without the kernel's own digest, which depends on the stub */
+        pcr4: Array<string>
+        /** SHA-256, in hex */
+        pcr11: string
+        name: string
+      }>
+      machines: Array<{
+        /** the TPM's attestation key: RSA, as SPKI in DER */
+        key: string
+        pcrs: {
+          /** SHA-256, in hex */
+          '0': string
+          /** SHA-256, in hex */
+          '1': string
+          /** SHA-256, in hex */
+          '2': string
+          /** SHA-256, in hex */
+          '3': string
+        }
+        name: string
+        /** SHA-256 of the key */
+        fingerprint: string
+        /** whether an AMD SEV-SNP report was verified at its enrolment */
+        hasSnpReport: boolean
+      }>
+      /** the nodes that `--only attested` allows now */
+      attested: Array<{
+        peer: string
+        machine: string
+        image: string
+        /** when its last quote was verified */
+        at: number
+      }>
+      /** the latest refusals since this node started */
+      refused: Array<{
+        peer: string
+        reason: string
+        at: number
+      }>
+    }
+  }
+  /** Accept an image by its measurements */
+  'PUT /v1/attestation/images/:name': {
+    params: { name: string }
+    body: {
+      /** with and without the kernel's own digest, which depends on the stub */
+      pcr4: Array<string>
+      /** SHA-256, in hex */
+      pcr11: string
+    }
+    answer: {
+      images: Array<{
+        /** with and without the kernel's own digest, which depends on the stub */
+        pcr4: Array<string>
+        /** SHA-256, in hex */
+        pcr11: string
+        name: string
+      }>
+      machines: Array<{
+        /** the TPM's attestation key: RSA, as SPKI in DER */
+        key: string
+        pcrs: {
+          /** SHA-256, in hex */
+          '0': string
+          /** SHA-256, in hex */
+          '1': string
+          /** SHA-256, in hex */
+          '2': string
+          /** SHA-256, in hex */
+          '3': string
+        }
+        name: string
+        /** SHA-256 of the key */
+        fingerprint: string
+        /** whether an AMD SEV-SNP report was verified at its enrolment */
+        hasSnpReport: boolean
+      }>
+      /** the nodes that `--only attested` allows now */
+      attested: Array<{
+        peer: string
+        machine: string
+        image: string
+        /** when its last quote was verified */
+        at: number
+      }>
+      /** the latest refusals since this node started */
+      refused: Array<{
+        peer: string
+        reason: string
+        at: number
+      }>
+    }
+  }
+  /** Enrol a machine by its TPM key and firmware measurements */
+  'PUT /v1/attestation/machines/:name': {
+    params: { name: string }
+    body: {
+      identity: {
+        /** the TPM's attestation key: RSA, as SPKI in DER */
+        key: string
+        pcrs: {
+          /** SHA-256, in hex */
+          '0': string
+          /** SHA-256, in hex */
+          '1': string
+          /** SHA-256, in hex */
+          '2': string
+          /** SHA-256, in hex */
+          '3': string
+        }
+        /** an AMD SEV-SNP report that binds the key, as on Azure */
+        hardwareReport?: string | undefined
+      }
+      /** the chip's VCEK certificate, then AMD's ASK and ARK, as PEM */
+      amdChain?: string | undefined
+    }
+    answer: {
+      images: Array<{
+        /** with and without the kernel's own digest, which depends on the stub */
+        pcr4: Array<string>
+        /** SHA-256, in hex */
+        pcr11: string
+        name: string
+      }>
+      machines: Array<{
+        /** the TPM's attestation key: RSA, as SPKI in DER */
+        key: string
+        pcrs: {
+          /** SHA-256, in hex */
+          '0': string
+          /** SHA-256, in hex */
+          '1': string
+          /** SHA-256, in hex */
+          '2': string
+          /** SHA-256, in hex */
+          '3': string
+        }
+        name: string
+        /** SHA-256 of the key */
+        fingerprint: string
+        /** whether an AMD SEV-SNP report was verified at its enrolment */
+        hasSnpReport: boolean
+      }>
+      /** the nodes that `--only attested` allows now */
+      attested: Array<{
+        peer: string
+        machine: string
+        image: string
+        /** when its last quote was verified */
+        at: number
+      }>
+      /** the latest refusals since this node started */
+      refused: Array<{
+        peer: string
+        reason: string
+        at: number
+      }>
+    }
+  }
+  /** Stop accepting an image or a machine */
+  'DELETE /v1/attestation/:name': {
+    params: { name: string }
+    answer: {
+      images: Array<{
+        /** with and without the kernel's own digest, which depends on the stub */
+        pcr4: Array<string>
+        /** SHA-256, in hex */
+        pcr11: string
+        name: string
+      }>
+      machines: Array<{
+        /** the TPM's attestation key: RSA, as SPKI in DER */
+        key: string
+        pcrs: {
+          /** SHA-256, in hex */
+          '0': string
+          /** SHA-256, in hex */
+          '1': string
+          /** SHA-256, in hex */
+          '2': string
+          /** SHA-256, in hex */
+          '3': string
+        }
+        name: string
+        /** SHA-256 of the key */
+        fingerprint: string
+        /** whether an AMD SEV-SNP report was verified at its enrolment */
+        hasSnpReport: boolean
+      }>
+      /** the nodes that `--only attested` allows now */
+      attested: Array<{
+        peer: string
+        machine: string
+        image: string
+        /** when its last quote was verified */
+        at: number
+      }>
+      /** the latest refusals since this node started */
+      refused: Array<{
+        peer: string
+        reason: string
+        at: number
+      }>
     }
   }
   /** List the project keys that let CI use your friends' machines */

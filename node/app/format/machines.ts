@@ -60,8 +60,9 @@ export function machineName({ name, peer }: MachineView): string {
   return peerText(name) || shortPeer(peer)
 }
 
-export function ownerText({ relation, friend }: MachineView): string {
+export function ownerText({ relation, friend, attestedImage }: MachineView): string {
   if (relation === 'self') return 'this machine'
+  if (attestedImage !== undefined) return `attested with ${attestedImage}`
   return relation === 'mine' ? 'you' : peerText(friend ?? 'member')
 }
 

@@ -285,6 +285,12 @@ export function createNodeDouble(): NodeDouble {
       ban: (name) => ({ name, peers: [OTHER], sinceAt: 1 }),
       unban: (name) => ({ name, peers: [], sinceAt: 1 })
     },
+    attestation: {
+      view: { images: [], machines: [], attested: [], refused: [] },
+      addImage() {},
+      addMachine() {},
+      remove() {}
+    },
     tokens: {
       view: [],
       create: () => ({ id: 'token-0a1b2c3d', token: 'swarm-token-1', warnings: [] }),

@@ -30,6 +30,7 @@ import { mapRoutes, stepsRoutes, studyRoutes } from './routes/work.ts'
 import { FILES_HEADER, refuseOtherFiles } from './grants/same-files.ts'
 import { VERSION_HEADER } from './version.ts'
 import { asCaller, CALLER_HEADER } from '../../core/caller-env.ts'
+import { attestationRoutes } from './routes/attestation.ts'
 import { limitRoutes } from './routes/limit.ts'
 import { walletRoutes } from './routes/wallet.ts'
 
@@ -57,6 +58,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1', nodeRoutes(context))
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))
+    .route('/v1/attestation', attestationRoutes(context))
     .route('/v1/privacy', privacyRoutes(context))
     .route('/v1/limit', limitRoutes(context))
     .route('/v1/run', runRoutes(context))

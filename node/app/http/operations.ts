@@ -47,6 +47,7 @@ import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 import { MachinesSchema } from '../../jobs/machine-schema.ts'
+import { AttestationSchema } from '../../jobs/attestation/schema.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
@@ -180,6 +181,16 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       201
     ],
     'DELETE /v1/people/tokens/:who': ['Revoke a join token by its ID, and remove its machines', TokenRevokedSchema],
+    'GET /v1/attestation': [
+      'List the images and machines that [`--only attested`](../guides/attestation.md) accepts, with verdicts and refusals',
+      AttestationSchema
+    ],
+    'PUT /v1/attestation/images/:name': ['Accept an image by its measurements', AttestationSchema],
+    'PUT /v1/attestation/machines/:name': [
+      'Enrol a machine by its TPM key and firmware measurements',
+      AttestationSchema
+    ],
+    'DELETE /v1/attestation/:name': ['Stop accepting an image or a machine', AttestationSchema],
     'GET /v1/people/projects': [
       "List the project keys that let [CI](../guides/ci.md) use your friends' machines",
       z.object({ projects: z.array(ProjectSchema) })

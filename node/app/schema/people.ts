@@ -42,4 +42,8 @@ export const ExposureSchema = z.object({ warning: z.string().optional() })
 export const ProjectAddSchema = z.object({ name: Name, unitMs: Count.positive(), endsAt: Count })
 
 /** `mine`: its machines count for `--only mine`. */
-export const TokenCreateSchema = z.object({ expiresAt: Count.max(8.64e15), mine: z.boolean().default(false) })
+export const TokenCreateSchema = z.object({
+  expiresAt: Count.max(8.64e15),
+  mine: z.boolean().default(false),
+  attested: z.boolean().optional()
+})

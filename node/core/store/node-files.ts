@@ -13,7 +13,8 @@ const PRIVATE = `
   wallet\\.key wallet\\.json wallet-transaction\\.json
   events\\.ndjson(?:\\.\\d+)? node\\.log(?:\\.1)? store store\\.pid swarm\\.sock offered pause\\.json forwarded-ports\\.json traffic\\.json
   peers blobs blob-cache jobs studies maps map-jobs steps services storage saved volumes work host page last-good recovered\\.json
-  upload-cache dev-sync slurm restoring restored\\.json failed-start\\.json links\\.json machines\\.json`
+  upload-cache dev-sync slurm restoring restored\\.json failed-start\\.json links\\.json machines\\.json
+  attestation\\.json`
 
 /** Models, results, caches and statistics, which jobs may need or which do no harm. */
 const OTHERS = `

@@ -44,6 +44,7 @@ export function withJob(
     holders.set(peer, {
       ...{ peer, name: row?.name ?? name, region: row?.region ?? '', fromAt: at },
       relation: row?.relation ?? 'unknown',
+      ...(known === undefined && row?.attestedImage !== undefined && { attestedImage: row.attestedImage }),
       ...known,
       role: gangs.some((gang) => memberOf(gang, peer) !== undefined) ? 'member' : 'spare',
       attempts: [...new Set([...(known?.attempts ?? []), attempt])]

@@ -79,9 +79,11 @@ export class Machines {
     const { p2p, ownReport, now } = this.#options
     await settleWithin(LIST_MS, this.#refresh())
     const connected = this.#connected()
-    const others = [...this.#relations(connected)].map(([peer, relation]) =>
-      this.#view(peer, relation, connected.has(peer))
-    )
+    const { attested = {} } = this.#options.people.contacts
+    const others = [...this.#relations(connected)].map(([peer, relation]) => ({
+      ...this.#view(peer, relation, connected.has(peer)),
+      ...given({ attestedImage: attested[peer] })
+    }))
     const order: Relation[] = ['mine', 'friend', 'member']
     return [
       { peer: p2p.self, relation: 'self', isOnline: true, lastContactAt: now(), ...(await ownReport()) },

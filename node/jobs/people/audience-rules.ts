@@ -2,7 +2,7 @@
 import type { Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { audienceOf, describeAudience } from '../../../protocol/requester/audience.ts'
+import { audienceOf, describeAudience, meansAttested } from '../../../protocol/requester/audience.ts'
 import { given } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { ANYONE, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
@@ -24,7 +24,7 @@ export function parseRule(text: string, label: string = `--only ${text}`): Audie
 }
 
 /** Checks that each word of a rule means somebody. @throws PeopleError badRule */
-export function checkRule(text: string, { friends }: Contacts, label: string = `--only ${text}`): void {
+export function checkRule(text: string, contacts: Contacts, label: string = `--only ${text}`): void {
   const rule = parseRule(text)
   if (rule === undefined) return
   if (commaList(text).map(nameKey).includes(ANYONE))
@@ -32,7 +32,14 @@ export function checkRule(text: string, { friends }: Contacts, label: string = `
       PeopleErrorCode.badRule,
       `${label}: anyone cannot be combined with others; remove one of them`
     )
-  const known = [...new Set(Object.values(friends))]
+  if (rule.names.some((name) => meansAttested(contacts, name))) {
+    if (commaList(text).length === 1) return
+    throw new PeopleError(
+      PeopleErrorCode.badRule,
+      `${label}: attested cannot be combined with others, because a comma means "or"; use attested alone`
+    )
+  }
+  const known = [...new Set(Object.values(contacts.friends))]
   const unknown = rule.names.find((name) => !known.includes(name))
   if (unknown === undefined) return
   const others = known.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${known.join(', ')}`
@@ -81,10 +88,11 @@ export function rulesOfJob(
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
-  const advice =
-    rules.length === 0
-      ? ''
-      : '; `swarm friends` lists friends and bans, and `swarm own add NAME` marks a machine as yours'
+  const needsAttested = rules.some(({ names }) => names.some((name) => meansAttested(contacts, name)))
+  const help = needsAttested
+    ? '`swarm attest` lists the attested machines, and why others were refused'
+    : '`swarm friends` lists friends and bans, and `swarm own add NAME` marks a machine as yours'
+  const advice = rules.length === 0 ? '' : `; ${help}`
   throw new PeopleError(
     PeopleErrorCode.badRule,
     `no provider is allowed by ${describeAudience(contacts, rules)}, so nothing was sent${advice}`

@@ -1,7 +1,7 @@
 /** Friends and bans as the API sees them: invites people, accepts invitations, and tells the node's other parts. */
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import type { Contacts, Relation } from '../../../protocol/contacts.ts'
+import { ATTESTED, type Contacts, type Relation } from '../../../protocol/contacts.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
@@ -45,6 +45,8 @@ export interface PeopleNodeOptions {
     readonly revoked: readonly PeerId[]
     readmit: (peer: PeerId) => void
   }
+  /** Those of them whose TPM quotes hold now. */
+  attested: () => ReadonlyArray<{ peer: PeerId; image: string }>
   /** Machines that take the jobs of this node because it works for a project itself. */
   hosts: () => Array<{ peer: PeerId; name: string }>
 }
@@ -114,7 +116,10 @@ export class PeopleNode {
         `your friend's node and this one are in two networks that are both called ${network}: switch this node to your friend's network with \`swarm join --yes INVITATION\``
       )
     people.checkNotBanned(invitation.peer)
-    if (name !== undefined) people.checkNotBanned(name)
+    if (name !== undefined) {
+      people.checkNotBanned(name)
+      people.checkNotReserved(name)
+    }
     p2p.learn(invitation.peer, invitation.addrs)
     const theirs = await this.#meet(invitation)
     const known = name ?? people.nameOf(invitation.peer) ?? this.#freeName(theirs.name)
@@ -125,7 +130,11 @@ export class PeopleNode {
   /** Nobody may take the place of another by calling himself the same, nor be banned for that. */
   #freeName(called: string): string {
     const { friends, bans, invitations } = this.view
-    const taken = new Set([...ONLY_KEYWORDS, ...[...friends, ...bans, ...invitations].map(({ name }) => nameKey(name))])
+    const taken = new Set([
+      ...ONLY_KEYWORDS,
+      ATTESTED,
+      ...[...friends, ...bans, ...invitations].map(({ name }) => nameKey(name))
+    ])
     const wish = FRIEND_NAME.test(called) ? called : 'friend'
     for (let number = 2; ; number++) {
       const name = taken.has(nameKey(wish)) ? `${wish.slice(0, MAX_NAME_CHARS - 5)}-${number}` : wish
@@ -211,12 +220,14 @@ export class PeopleNode {
   get contacts(): Contacts {
     const { p2p, hosts, config, ownTokens } = this.#options
     const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
+    const attested = this.#options.attested().filter((verdict) => joined.some(({ peer }) => peer === verdict.peer))
     return {
       mine: [p2p.self, ...this.#own()],
       friends: Object.fromEntries(
         [...hosts(), ...joined, ...this.#machines()].map(({ peer, name }) => [peer, nameKey(name)])
       ),
       banned: [...this.banned, ...ownTokens.revoked],
+      ...(attested.length > 0 && { attested: Object.fromEntries(attested.map(({ peer, image }) => [peer, image])) }),
       ...(isOwnerOnly(config.dataDir) ? { confinedTo: p2p.self } : {})
     }
   }

@@ -4,8 +4,10 @@
  */
 import type * as z from 'zod'
 import { createHash, randomBytes } from 'node:crypto'
+import { ATTESTED } from '../../../protocol/contacts.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
+import { nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { KEY_BYTES } from './friend-text.ts'
 import { readLists, saveLists } from './lists-file.ts'
@@ -134,6 +136,7 @@ export class People {
         `there are ${MAX_INVITATIONS} unused invitations; they expire automatically`
       )
     this.checkNotBanned(name)
+    this.checkNotReserved(name)
     const known = this.#find(name)?.name ?? name
     const key = randomBytes(KEY_BYTES)
     const made = { name: known, digest: digestOf(key), createdAt: this.#options.now(), expiresAt }
@@ -157,6 +160,12 @@ export class People {
       each.digest === digest ? { ...each, usedBy: machine.peer } : each
     )
     return this.#befriend(invitation.name, machine, invitations)
+  }
+
+  /** A new friend with this name would get the jobs and datasets of attested machines. @throws PeopleError badRule */
+  checkNotReserved(name: string): void {
+    if (nameKey(name) === ATTESTED && this.#find(name) === undefined)
+      throw new PeopleError(PeopleErrorCode.badRule, `the name ${name} is reserved for --only attested; choose another`)
   }
 
   /** Takes a machine as that of a friend. @throws PeopleError tooMany */

@@ -1,4 +1,5 @@
 /** The parts of a running node, in the order in which `create.ts` makes them. */
+import type { Attestation } from '../attestation/attestation.ts'
 import type { AuditNode } from '../audit/audit.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
@@ -35,6 +36,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   /** How busy the members of this node's jobs are. */
   usage: UsageFollower
   data: DataNode
+  attestation: Attestation
   audit: AuditNode
   invited: Invited
   limit: MonthlyLimit

@@ -45,6 +45,7 @@ export const INSTALLED_FRESH_MS = 600_000
 export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly peer: PeerId
   readonly closed: Promise<void>
+  readonly attestation: NodeParts['attestation']
   readonly audit: AuditNode
   readonly volumes: VolumesNode
   readonly invited: Invited
@@ -65,6 +66,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   constructor(parts: NodeParts) {
     super(parts)
     this.peer = parts.p2p.self
+    this.attestation = parts.attestation
     this.audit = parts.audit
     this.volumes = parts.ownVolumes
     this.invited = parts.invited

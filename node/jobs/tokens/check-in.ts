@@ -8,6 +8,7 @@ import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type Roster, RosterSchema } from '../../core/config/membership.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
+import { EvidenceSchema } from '../attestation/evidence/schema.ts'
 import { oneLine, readOneLine } from '../people/one-line.ts'
 import { digestOf } from './token.ts'
 
@@ -22,7 +23,11 @@ const MAX_ANSWER_CHARS = 8 * 2 ** 20
 /** Room for the most providers that a pool can have. */
 export const MAX_CHECK_IN_CHARS = 2 ** 15
 
+export const MAX_PROBLEM_CHARS = 200
+
 const Count = z.uint32()
+/** A nonce for a TPM quote. */
+const Challenge = z.string().max(128).optional()
 const PoolViewSchema = z.object({
   ...{ max: Count, starting: Count, idle: Count, busy: Count, stopping: Count },
   providers: z.array(z.string().max(128)),
@@ -41,7 +46,9 @@ export const CheckInSchema = z.object({
   roster: z.string().optional(),
   isLeaving: z.boolean().optional(),
   pool: PoolViewSchema.optional(),
-  poolOf: z.string().max(128).optional()
+  poolOf: z.string().max(128).optional(),
+  /** The answer to a challenge: a TPM quote, or why the machine has none. */
+  evidence: z.union([EvidenceSchema, z.object({ problem: z.string().max(MAX_PROBLEM_CHARS) })]).optional()
 })
 export type CheckIn = z.infer<typeof CheckInSchema>
 
@@ -50,9 +57,10 @@ export const AnswerSchema = z.union([
     pass: z.string().max(128),
     roster: RosterSchema.optional(),
     /** Why the token admits no new machine. */
-    closed: z.string().max(300).optional()
+    closed: z.string().max(300).optional(),
+    challenge: Challenge
   }),
-  z.object({ refusal: z.string().max(300), isFinal: z.boolean() })
+  z.object({ refusal: z.string().max(300), isFinal: z.boolean(), challenge: Challenge })
 ])
 export type Answer = z.infer<typeof AnswerSchema>
 

@@ -28,6 +28,8 @@ interface StoredToken extends TokenView {
 
 interface Stored {
   tokens: StoredToken[]
+  /** Kept apart, because an older version would admit their machines unchecked. To it, they are revoked. */
+  attestedTokens?: StoredToken[]
   revoked?: PeerId[]
 }
 
@@ -41,8 +43,8 @@ export class OwnTokens {
   constructor(file: string, onChange: () => void) {
     this.#file = file
     this.#onChange = onChange
-    const { tokens, revoked = [] } = readLists<Stored>(file, { tokens: [] })
-    this.#tokens = tokens
+    const { tokens, attestedTokens = [], revoked = [] } = readLists<Stored>(file, { tokens: [] })
+    this.#tokens = [...tokens, ...attestedTokens]
     this.#revoked = revoked
   }
 
@@ -119,7 +121,8 @@ export class OwnTokens {
   }
 
   #save(tokens: StoredToken[], revoked: PeerId[] = this.#revoked): void {
-    saveLists(this.#file, { tokens, revoked } satisfies Stored)
+    const { plain = [], attested } = Object.groupBy(tokens, (token) => (token.attested ? 'attested' : 'plain'))
+    saveLists(this.#file, { tokens: plain, ...(attested && { attestedTokens: attested }), revoked } satisfies Stored)
     this.#tokens = tokens
     this.#revoked = revoked
     this.#onChange()

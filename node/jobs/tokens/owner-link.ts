@@ -10,6 +10,8 @@ import { knownNetwork } from '../../core/networks/networks.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
+import { qualifyingData } from '../attestation/evidence/quote.ts'
+import { takeQuote } from '../attestation/evidence/tpm.ts'
 import {
   type Answer,
   answering,
@@ -17,6 +19,7 @@ import {
   ask,
   CHECK_IN,
   type CheckIn,
+  MAX_PROBLEM_CHARS,
   passBytes,
   PROMPT,
   rosterDigest
@@ -36,10 +39,12 @@ export interface OwnerLinkOptions {
   config: Pick<Config, 'dataDir' | 'name' | 'pool'>
   /** Undefined on a node without a token. */
   membership: Membership | undefined
-  p2p: Pick<P2p, 'addrs' | 'learn'>
+  p2p: Pick<P2p, 'self' | 'addrs' | 'learn'>
   client: Pick<TransferClient, 'service'>
   checkInMs: number
   verify: Verify
+  /** Default: this machine's TPM. */
+  quote?: typeof takeQuote | undefined
   about: () => Pick<CheckIn, 'pool' | 'poolOf'> | undefined
   /** Called when other nodes may run jobs here than before, or a pool's `whyNoAdmission` has changed. */
   onChange: () => void
@@ -137,7 +142,7 @@ export class OwnerLink {
   async stop(): Promise<void> {
     this.#stopped.abort()
     if (this.#membership !== undefined && 'pass' in this.#last)
-      await this.#checkIn(this.#membership, AbortSignal.timeout(LEAVE_MS), true)
+      await this.#checkIn(this.#membership, AbortSignal.timeout(LEAVE_MS), { isLeaving: true })
   }
 
   /** Takes the connection of the owner, who asks for a check-in. Undefined for all others. */
@@ -152,7 +157,7 @@ export class OwnerLink {
     const { signal } = this.#stopped
     for (let failures = 0; this.#membership !== undefined && !signal.aborted; ) {
       this.#prompted = new AbortController()
-      const answer = await this.#checkIn(this.#membership, signal)
+      const answer = await this.#checkInWithProof(this.#membership, signal)
       if (signal.aborted) return
       this.#take(this.#membership, answer)
       failures = answer === UNREACHABLE ? failures + 1 : 0
@@ -164,13 +169,30 @@ export class OwnerLink {
     }
   }
 
-  async #checkIn(membership: Membership, signal: AbortSignal, isLeaving = false): Promise<Answer> {
+  async #checkInWithProof(membership: Membership, signal: AbortSignal): Promise<Answer> {
+    const answer = await this.#checkIn(membership, signal)
+    if (answer.challenge === undefined) return answer
+    const { p2p, quote = takeQuote } = this.#options
+    // This machine inserts both peer IDs itself. Otherwise another could pass its challenge on, and use the quote.
+    const { network, owner } = membership
+    const qualifying = qualifyingData({ network, owner, peer: p2p.self, nonce: answer.challenge })
+    const evidence = await quote(qualifying, signal).catch((error: Error) => ({
+      problem: error.message.slice(0, MAX_PROBLEM_CHARS)
+    }))
+    return await this.#checkIn(membership, signal, { evidence })
+  }
+
+  async #checkIn(
+    membership: Membership,
+    signal: AbortSignal,
+    more: Pick<CheckIn, 'isLeaving' | 'evidence'> = {}
+  ): Promise<Answer> {
     const { config, p2p, client } = this.#options
     const { owner, token, key, pass, roster, bootstrap } = membership
     try {
       if (this.#last === UNREACHABLE)
         p2p.learn(owner, bootstrap.filter((address) => address.endsWith(owner)).map(withoutPeer))
-      const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), isLeaving, ...this.#options.about() }
+      const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), ...more, ...this.#options.about() }
       const body: CheckIn = { token, key, pass, roster: roster && rosterDigest(roster), ...about }
       return AnswerSchema.parse(await ask(client, { peer: owner, key: CHECK_IN, body }, signal))
     } catch {

@@ -13,6 +13,7 @@ export const TokenMachineSchema = MachineSchema.extend({
 export const TokenSchema = z.object({
   id: z.string(),
   mine: z.boolean().describe('whether its machines count for `--only mine`'),
+  attested: z.literal(true).optional().describe('it admits only listed machines that have booted a listed image'),
   createdAt: Count,
   expiresAt: Count.describe('no machine can join later; those that joined stay until the token is revoked'),
   machines: z.array(TokenMachineSchema)

@@ -9,6 +9,7 @@ test('the last state of a pool that no longer checks in is marked as outdated', 
     p2p: { peers: () => [], learn: () => {} },
     client: { service: () => Promise.reject(new Error('offline')) },
     stateOf: () => ({ requester: { jobs: {} } }),
+    attestation: { sweep: () => {} },
     checkInMs: 5
   } as unknown as TokenNodeOptions)
   const problem = (): string => tokens.view[0]?.machines[0]?.pool?.problem ?? ''

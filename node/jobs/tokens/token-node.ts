@@ -13,6 +13,7 @@ import { EVERYBODY, LET_FRIENDS_IN } from '../../core/offering/allowed.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { addressKind } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
+import type { Attestation } from '../attestation/attestation.ts'
 import type { Machine, People } from '../people/people.ts'
 import {
   type Answer,
@@ -46,6 +47,7 @@ export interface TokenNodeOptions {
   /** Of a private network. */
   secret?: Uint8Array | undefined
   own: OwnTokens
+  attestation: Attestation
   ownerLink: Pick<OwnerLink, 'checkMayInvite'>
   people: Pick<People, 'friendly' | 'own' | 'banned'>
   p2p: Pick<P2p, 'self' | 'addrs' | 'joinAddresses' | 'learn' | 'peers'>
@@ -97,7 +99,7 @@ export class TokenNode {
   }
 
   /** @throws JoinTokenError, PeopleError */
-  create({ mine, expiresAt }: Pick<TokenView, 'mine' | 'expiresAt'>): {
+  create({ mine, expiresAt, attested }: Pick<TokenView, 'mine' | 'expiresAt'> & { attested?: boolean | undefined }): {
     id: string
     token: string
     warnings: string[]
@@ -116,7 +118,7 @@ export class TokenNode {
       .slice(0, MAX_ADDRS)
     if (addrs.length === 0)
       throw new JoinTokenError('this node has no address that a machine could join; start it with --announce ADDRESS')
-    const key = own.add({ mine, createdAt: now(), expiresAt })
+    const key = own.add({ mine, ...(attested === true && { attested }), createdAt: now(), expiresAt })
     const token = writeToken({ network: config.network, secret, peer: p2p.self, addrs, key })
     return { id: idOf(key), token, warnings: [...this.#warnings(addrs)] }
   }
@@ -158,19 +160,36 @@ export class TokenNode {
 
   #answer(checkIn: CheckIn, peer: PeerId): Answer {
     const { own, p2p, sign } = this.#options
-    const refusal = this.#refusal(checkIn, peer)
-    if (refusal !== undefined) return refusal
     const { token, name, addrs, pool, poolOf, isLeaving = false } = checkIn
+    const isAttested = own.find(token)?.attested === true
+    const refusal = this.#refusal(checkIn, peer) ?? (isAttested ? this.#unattested(checkIn, peer) : undefined)
+    if (refusal !== undefined) return refusal
     this.#missed.set(peer, isLeaving ? GONE_AFTER : 0)
     if (isLeaving) this.#dropGone()
     else {
       own.enter(token, { peer, name, addrs: addrs.slice(0, MAX_ADDRS), ...given({ pool, poolOf }) })
       p2p.learn(peer, addrs.slice(0, MAX_ADDRS))
     }
-    const roster = this.#roster()
+    // An attested machine serves one requester, so that nobody else can attack it with a job.
+    const roster = isAttested ? { ...this.#roster(), own: [], friends: [], banned: [] } : this.#roster()
     const pass = Buffer.from(sign(passBytes(token, peer))).toString('base64url')
     const closed = this.#newcomerRefusal(token, false)?.refusal
-    return rosterDigest(roster) === checkIn.roster ? { pass, closed } : { pass, closed, roster }
+    const challenge = isAttested && !isLeaving ? this.#options.attestation.challenge(peer) : undefined
+    return { pass, closed, challenge, ...(rosterDigest(roster) !== checkIn.roster && { roster }) }
+  }
+
+  /** A pass replaces no quote. No refusal is final, since the owner may still list the image or the machine. */
+  #unattested({ evidence, pool, poolOf }: CheckIn, peer: PeerId): Answer | undefined {
+    const { attestation } = this.#options
+    if (pool !== undefined || poolOf !== undefined)
+      return { refusal: 'a pool cannot use a join token for attested machines', isFinal: true }
+    if (evidence !== undefined && 'problem' in evidence)
+      attestation.noteRefusal(peer, `it reports: ${evidence.problem}`)
+    const reason = evidence && ('problem' in evidence ? evidence.problem : attestation.take(peer, evidence))
+    if (attestation.verdictOf(peer) !== undefined) return undefined
+    if (reason !== undefined) return { refusal: `this machine is not attested: ${reason}`, isFinal: false }
+    const challenge = attestation.challenge(peer)
+    return { refusal: 'the join token admits only attested machines', isFinal: false, challenge }
   }
 
   #refusal({ token: id, key = '', pass = '' }: CheckIn, peer: PeerId): Answer | undefined {
@@ -207,6 +226,7 @@ export class TokenNode {
   }
 
   #sweep(): void {
+    this.#options.attestation.sweep()
     for (const [peer, missed] of this.#missed) this.#missed.set(peer, missed + 1)
     try {
       this.#dropGone()

@@ -14,7 +14,7 @@ import { MAX_SPEED_NOTES } from '../../messages/shape.ts'
 import { plannedVolumes, volumesAt } from '../volumes.ts'
 import { apartIn, hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
-import { NO_CONTACTS, relationOf } from '../audience.ts'
+import { classify, NO_CONTACTS } from '../audience.ts'
 import { sendAwards } from './award.ts'
 import type { Job, PlanRow } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -185,7 +185,7 @@ export function choosePlan(
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
       // Omitted without contacts, so that simulation traces stay unchanged.
-      ...(contacts === NO_CONTACTS ? {} : { relation: relationOf(contacts, row.peer) })
+      ...(contacts === NO_CONTACTS ? {} : classify(contacts, row.peer))
     }
   })
   const rate = tokenRate(spec.split, plan, pastLinks)

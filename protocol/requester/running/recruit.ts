@@ -6,7 +6,7 @@ import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import { byRank, isOriginal } from '../../messages/roster.ts'
-import { relationOf } from '../audience.ts'
+import { classify } from '../audience.ts'
 import { type Job, memberOf } from '../job.ts'
 import { offerOf } from '../job-offer.ts'
 import { REPLACED } from '../losses.ts'
@@ -44,7 +44,7 @@ export function recruit(turn: Turn, job: Job): void {
   )
   const [[bid, ...others], [planned]] = [ranked, planRows(ranked, 1, job.spec.needs)]
   if (bid === undefined || planned === undefined) return
-  const row = { ...planned, relation: relationOf(turn.state.contacts, bid.peer) }
+  const row = { ...planned, ...classify(turn.state.contacts, bid.peer) }
   turn.record({ type: 'requester/recruited', job: job.job, attempt: job.attempt, row })
   turn.updateLive(job.job, { search: { askedMonoMs, bids: others, awarded: { bid, monoMs } } })
   sendAward(turn, turn.job(job.job), gang, bid.peer)

@@ -1,6 +1,6 @@
 /** The audit trail: which providers have had a dataset. */
 import type { JSX } from 'preact'
-import { coverageText, deletionText, NOT_PROOF, untilText } from '../../format/deletion.ts'
+import { coverageText, deletionText, NOT_PROOF, untilText, relationText } from '../../format/deletion.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { Confirm } from '../parts/controls.tsx'
@@ -58,7 +58,7 @@ function Holders({ name }: { name: string }): JSX.Element {
               <Theirs>{holder.name}</Theirs>
               {holder.role === 'spare' && ' (spare)'} <small class="muted">{shortPeer(holder.peer)}</small>
             </>,
-            holder.relation,
+            relationText(holder),
             <Theirs>{holder.region}</Theirs>,
             <a href={`#/jobs/${holder.job}`}>{holder.jobName || holder.job}</a>,
             dateTime(holder.fromAt),

@@ -50,6 +50,7 @@ function addTokenCommands(program: Command): void {
     .runs(load, 'createToken')
     .option('--expires <TIME>', 'how long new machines can join (default: 7d)')
     .option('--mine', 'count its machines as your own, for --only mine')
+    .option('--attested', 'admit only listed machines that have booted a listed image; see `swarm attest`')
   add('list', 'list join tokens and their machines').runs(load, 'listTokens').alias('ls')
   add('revoke', 'revoke a join token, and stop the nodes that joined with it')
     .runs(load, 'revokeToken')

@@ -16,22 +16,31 @@ import { warnOfRunningJobs } from './running-jobs.ts'
 
 const USUAL_TERM_MS = 7 * DAY_MS
 
-export async function createToken(invocation: Invocation<{ expires?: string; mine?: true }>): Promise<void> {
+export async function createToken(
+  invocation: Invocation<{ expires?: string; mine?: true; attested?: true }>
+): Promise<void> {
   const { flags, output } = invocation
   const { err, out } = output
   const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
   const client = await connect(invocation)
   await waitForAddresses(client, await findNode(flags, invocation.env), err)
-  const terms = { mine: flags.mine === true, expiresAt: Date.now() + termMs }
+  // An older node would ignore the field, and create a token that admits anybody. It lacks this route.
+  if (flags.attested) await answer(client.attestation.$get())
+  const terms = { mine: flags.mine === true, ...(flags.attested && { attested: true }), expiresAt: Date.now() + termMs }
   const created = await answer(client.people.tokens.$post({ json: terms }))
   if (output.json) printJson(output, { ...created, ...terms })
   else {
     out.line(created.token)
-    err.line('on each machine, set SWARM_JOIN_TOKEN to this and run: swarm start --sandbox auto')
+    err.line(
+      flags.attested
+        ? "put this into the file `token` on each machine's settings disk; `swarm attest` shows who is attested"
+        : 'on each machine, set SWARM_JOIN_TOKEN to this and run: swarm start --sandbox auto'
+    )
     err.line(
       `machines can join until ${dateTime(terms.expiresAt)}, and count for ${terms.mine ? '--only mine' : '--only friends, but not for --only mine'}`
     )
-    err.line(`keep it secret: its holder can receive your jobs. To revoke it: swarm token revoke ${created.id}`)
+    const risk = flags.attested ? '' : 'keep it secret: its holder can receive your jobs. '
+    err.line(`${risk}To revoke it: swarm token revoke ${created.id}`)
   }
   for (const warning of created.warnings) warn(err, warning)
 }
@@ -41,6 +50,9 @@ export const listTokens = asking((client) => client.people.tokens.$get()).tellin
   printTable(out, tokens, [
     { head: 'ID', cell: ({ id }) => id },
     { head: 'MINE', cell: ({ mine }) => (mine ? 'yes' : 'no') },
+    ...(tokens.some(({ attested }) => attested)
+      ? [{ head: 'ATTESTED', cell: ({ attested }: { attested?: true | undefined }) => (attested ? 'yes' : 'no') }]
+      : []),
     { head: 'EXPIRES', cell: ({ expiresAt }) => (expiresAt > Date.now() ? dateTime(expiresAt) : 'expired') },
     { head: 'MACHINES', right: true, cell: ({ machines }) => withoutPoolProviders(machines).length }
   ])

@@ -1,5 +1,6 @@
 import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import type { Clock } from '../../../core/clock.ts'
+import type { takeQuote } from '../../attestation/evidence/tpm.ts'
 import type { Host } from '../host/host.ts'
 import type { MachineChanges } from '../host/machine.ts'
 import type { WorkContext } from '../host/work.ts'
@@ -11,6 +12,8 @@ export interface NodeOverrides {
   checkInMs?: number
   /** Gets the periodic check of the limits of projects, which then runs only when it is called. */
   takeProjectCheck?: ((check: () => Promise<void>) => void) | undefined
+  /** Replaces the TPM. */
+  quote?: typeof takeQuote
   clock?: Clock
   /** Replaces the probe of the host. If its `missing` is not empty, the node offers nothing. */
   host?: Host | (() => Host)

@@ -1,0 +1,26 @@
+/** Defines the commands about attested providers. */
+import type { Command } from 'commander'
+import { below } from '../../command/command.ts'
+
+export function addAttestCommands(program: Command): void {
+  const load = () => import('./lists.ts')
+  const about = 'list the images and machines that --only attested accepts (experimental)'
+  const add = below(below(program)('attest', about).runs(load, 'showAttestation'))
+  add('identify', "print this machine's TPM key and firmware measurements, for `swarm attest add-machine`").runs(
+    () => import('./identify.ts'),
+    'identify'
+  )
+  add('add-image', 'accept machines that have booted this image')
+    .runs(load, 'addImage')
+    .argument('<name>', 'your name for the image')
+    .argument('<file>', 'its unified kernel image')
+  add('add-machine', 'accept this machine; somebody whom you trust must have made its file')
+    .runs(load, 'addMachine')
+    .argument('<name>', 'your name for the machine')
+    .argument('<file>', 'its machine.json')
+    .option('--amd-chain <FILE>', "the chip's VCEK certificate with AMD's ASK and ARK, as PEM, for its SEV-SNP report")
+  add('remove', 'stop accepting an image or a machine')
+    .runs(load, 'remove')
+    .alias('rm')
+    .argument('<name>', 'a name from `swarm attest`')
+}

@@ -1,0 +1,180 @@
+/** The requester's side of attestation: the images and machines that it accepts, and which nodes have proved to be such. */
+import { randomBytes } from 'node:crypto'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { HOUR_MS, MINUTE_MS } from '../../core/text/duration.ts'
+import { readLists, saveLists } from '../people/lists-file.ts'
+import { AttestationError } from './evidence/errors.ts'
+import { keyFingerprint, qualifyingData } from './evidence/quote.ts'
+import type { Evidence, Measurements } from './evidence/schema.ts'
+import { checkHardwareReport } from './evidence/snp.ts'
+import { judge } from './judge.ts'
+import type { AttestationView, Enrolment, ListedImage, ListedMachine, Verdict } from './schema.ts'
+
+export const RENEW_MS = HOUR_MS
+export const VALID_MS = 2 * HOUR_MS
+/** A TPM can take a minute to derive its key. */
+const CHALLENGE_MS = 3 * MINUTE_MS
+/** Whoever holds a token can check in under many peer IDs. */
+const MAX_REMEMBERED = 1024
+const MAX_REFUSALS = 32
+
+interface Stored {
+  images: ListedImage[]
+  machines: ListedMachine[]
+  /** Saved so that a restart of this node does not leave its workloads without providers. */
+  verdicts: Verdict[]
+}
+
+export interface AttestationOptions {
+  file: string
+  network: string
+  self: PeerId
+  now: () => number
+  /** Called when other nodes may be attested than before. */
+  onChange: () => void
+}
+
+export class Attestation {
+  readonly #options: AttestationOptions
+  readonly #challenges = new Map<PeerId, { nonce: string; atMono: number }>()
+  readonly #refusals = new Map<PeerId, { reason: string; at: number }>()
+  #stored: Stored
+
+  /** @throws PeopleError damaged */
+  constructor(options: AttestationOptions) {
+    this.#options = options
+    this.#stored = readLists<Stored>(options.file, { images: [], machines: [], verdicts: [] })
+  }
+
+  get view(): AttestationView {
+    const { images, machines } = this.#stored
+    const refused = [...this.#refusals].map(([peer, refusal]) => ({ peer, ...refusal }))
+    return { images, machines, attested: this.verdicts, refused }
+  }
+
+  /** Those that have not expired. A clock that was set back does not prolong one. */
+  get verdicts(): Verdict[] {
+    const nowAt = this.#options.now()
+    return this.#stored.verdicts.filter(({ at }) => at - MINUTE_MS <= nowAt && nowAt < at + VALID_MS)
+  }
+
+  verdictOf(peer: PeerId): Verdict | undefined {
+    return this.verdicts.find((verdict) => verdict.peer === peer)
+  }
+
+  /** @throws AttestationError */
+  addImage(name: string, { pcr4, pcr11 }: Measurements): void {
+    const { images } = this.#stored
+    const same = images.find((image) => image.pcr11 === pcr11 && image.pcr4.join() === pcr4.join())
+    if (same?.name === name) return
+    if (same !== undefined) throw new AttestationError(`this image is already listed as ${same.name}`)
+    this.#checkUnused(name)
+    this.#save({ images: [...images, { name, pcr4, pcr11 }] })
+  }
+
+  /** @throws AttestationError */
+  addMachine(name: string, { identity, amdChain }: Enrolment): void {
+    const { machines } = this.#stored
+    const { key, pcrs, hardwareReport } = identity
+    const fingerprint = keyFingerprint(key)
+    const same = machines.find((machine) => machine.fingerprint === fingerprint)
+    if (same !== undefined)
+      throw new AttestationError(
+        `this machine is already listed as ${same.name}; to enrol it again, first run: swarm attest remove ${same.name}`
+      )
+    this.#checkUnused(name)
+    if (amdChain !== undefined) checkHardwareReport(identity, amdChain, { nowAt: this.#options.now() })
+    else if (hardwareReport !== undefined)
+      throw new AttestationError(
+        "this machine has an AMD SEV-SNP report; to verify it, add AMD's certificates with --amd-chain"
+      )
+    this.#save({ machines: [...machines, { name, key, pcrs, fingerprint, hasSnpReport: amdChain !== undefined }] })
+  }
+
+  /** Ends the verdicts that rest on this image or machine. @throws AttestationError */
+  remove(name: string): void {
+    const { images, machines, verdicts } = this.#stored
+    if (!this.#isListed(name))
+      throw new AttestationError(`no image or machine is named ${name}; \`swarm attest\` lists them`)
+    this.#save({
+      images: images.filter((image) => image.name !== name),
+      machines: machines.filter((machine) => machine.name !== name),
+      verdicts: verdicts.filter(({ image, machine }) => image !== name && machine !== name)
+    })
+  }
+
+  /** A fresh nonce for a node whose verdict is missing or due. It replaces that node's earlier one. */
+  challenge(peer: PeerId): string | undefined {
+    const verdict = this.verdictOf(peer)
+    if (verdict !== undefined && this.#options.now() - verdict.at < RENEW_MS) return undefined
+    const nonce = randomBytes(32).toString('base64url')
+    remember(this.#challenges, peer, { nonce, atMono: performance.now() }, MAX_REMEMBERED)
+    return nonce
+  }
+
+  /**
+   * Takes the answer to a challenge, which counts once. A refusal also ends the node's earlier verdict.
+   * @returns why it is refused
+   */
+  take(peer: PeerId, evidence: Evidence): string | undefined {
+    const { network, self, now } = this.#options
+    const challenge = this.#challenges.get(peer)
+    this.#challenges.delete(peer)
+    // This node may have restarted since. That says nothing against the machine.
+    if (challenge === undefined || performance.now() - challenge.atMono > CHALLENGE_MS)
+      return 'its quote answers no current challenge'
+    const others = this.verdicts.filter((verdict) => verdict.peer !== peer)
+    try {
+      const qualifying = qualifyingData({ network, owner: self, peer, nonce: challenge.nonce })
+      const found = judge(evidence, qualifying, this.#stored)
+      this.#refusals.delete(peer)
+      // Each boot has a new peer ID, and a machine runs only its latest boot.
+      const elsewhere = others.filter(({ machine }) => machine !== found.machine)
+      this.#save({ verdicts: [...elsewhere, { peer, ...found, at: now() }] })
+      return undefined
+    } catch (error) {
+      if (!(error instanceof AttestationError)) throw error
+      this.noteRefusal(peer, error.message)
+      if (this.verdictOf(peer) !== undefined) this.#save({ verdicts: others })
+      return error.message
+    }
+  }
+
+  noteRefusal(peer: PeerId, reason: string): void {
+    remember(this.#refusals, peer, { reason, at: this.#options.now() }, MAX_REFUSALS)
+  }
+
+  /** Call it now and then, so that placing notices the verdicts that have expired. */
+  sweep(): void {
+    const { verdicts } = this
+    if (verdicts.length === this.#stored.verdicts.length) return
+    this.#stored = { ...this.#stored, verdicts }
+    this.#options.onChange()
+  }
+
+  #isListed(name: string): boolean {
+    return [...this.#stored.images, ...this.#stored.machines].some((each) => each.name === name)
+  }
+
+  #checkUnused(name: string): void {
+    if (this.#isListed(name))
+      throw new AttestationError(
+        `the name ${name} is in use; choose another, or first run: swarm attest remove ${name}`
+      )
+  }
+
+  #save(changes: Partial<Stored>): void {
+    const stored = { ...this.#stored, ...changes }
+    saveLists(this.#options.file, stored)
+    this.#stored = stored
+    this.#options.onChange()
+  }
+}
+
+/** Sets a key as the newest, and drops the oldest beyond the limit. */
+function remember<Value>(map: Map<PeerId, Value>, peer: PeerId, value: Value, limit: number): void {
+  map.delete(peer)
+  map.set(peer, value)
+  const [oldest] = map.keys()
+  if (map.size > limit && oldest !== undefined) map.delete(oldest)
+}
