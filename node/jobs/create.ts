@@ -120,7 +120,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   })
   const ownTokens = new OwnTokens(join(made.config.dataDir, 'tokens.json'), onPeople)
   const attestation = new Attestation({
-    file: join(made.config.dataDir, 'attestation.json'),
+    dataDir: made.config.dataDir,
     network: made.config.network,
     self: made.self,
     now,

@@ -12,8 +12,12 @@ export function relationOf({ mine, friends }: Contacts, peer: PeerId): Relation 
 }
 
 /** Whether a name in a rule stands for the attested machines. */
-export function meansAttested({ friends }: Contacts, name: string): boolean {
+function meansAttested({ friends }: Contacts, name: string): boolean {
   return name === ALWAYS_ATTESTED || (name === ATTESTED && !Object.values(friends).includes(name))
+}
+
+export function needsAttested(contacts: Contacts, rules: readonly AudienceRule[] = []): boolean {
+  return rules.some(({ names }) => names.some((name) => meansAttested(contacts, name)))
 }
 
 /** What a plan records of a provider. */
@@ -44,7 +48,7 @@ export function withPoolProviders(
   providers: ReadonlyArray<{ peer: PeerId; pool?: PeerId }>
 ): AudienceRule {
   // A quote speaks only for the machine that made it.
-  if (rule.names.some((name) => meansAttested(contacts, name))) return rule
+  if (needsAttested(contacts, [rule])) return rule
   const allowed = peersOf(contacts, rule)
   const named = providers.filter(
     ({ pool }) => pool !== undefined && allowed.has(pool) && !contacts.banned.includes(pool)

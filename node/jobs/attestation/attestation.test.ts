@@ -12,8 +12,13 @@ import { QUOTED_PCRS } from './evidence/schema.ts'
 function setUp(t: ExecutionContext) {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-attestation-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
-  const file = join(dir, 'attestation.json')
-  const attestation = new Attestation({ file, network: 'lab', self: 'owner', now: Date.now, onChange: () => {} })
+  const attestation = new Attestation({
+    dataDir: dir,
+    network: 'lab',
+    self: 'owner',
+    now: Date.now,
+    onChange: () => {}
+  })
   const tpm = softTpm()
   attestation.addImage('v1', tpm.measurements)
   attestation.addMachine('rack', { identity: tpm.identity })

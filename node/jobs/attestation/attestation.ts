@@ -1,5 +1,6 @@
 /** The requester's side of attestation: the images and machines that it accepts, and which nodes have proved to be such. */
 import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { HOUR_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import { readLists, saveLists } from '../people/lists-file.ts'
@@ -10,6 +11,7 @@ import { checkHardwareReport } from './evidence/snp.ts'
 import { judge } from './judge.ts'
 import type { AttestationView, Enrolment, ListedImage, ListedMachine, Verdict } from './schema.ts'
 
+const FILE = 'attestation.json'
 export const RENEW_MS = HOUR_MS
 export const VALID_MS = 2 * HOUR_MS
 /** A TPM can take a minute to derive its key. */
@@ -26,12 +28,17 @@ interface Stored {
 }
 
 export interface AttestationOptions {
-  file: string
+  dataDir: string
   network: string
   self: PeerId
   now: () => number
   /** Called when other nodes may be attested than before. */
   onChange: () => void
+}
+
+/** @throws PeopleError damaged */
+export function readAttestationFile(dataDir: string): Stored {
+  return readLists<Stored>(join(dataDir, FILE), { images: [], machines: [], verdicts: [] })
 }
 
 export class Attestation {
@@ -43,7 +50,7 @@ export class Attestation {
   /** @throws PeopleError damaged */
   constructor(options: AttestationOptions) {
     this.#options = options
-    this.#stored = readLists<Stored>(options.file, { images: [], machines: [], verdicts: [] })
+    this.#stored = readAttestationFile(options.dataDir)
   }
 
   get view(): AttestationView {
@@ -130,12 +137,12 @@ export class Attestation {
       this.#refusals.delete(peer)
       // Each boot has a new peer ID, and a machine runs only its latest boot.
       const elsewhere = others.filter(({ machine }) => machine !== found.machine)
-      this.#save({ verdicts: [...elsewhere, { peer, ...found, at: now() }] })
+      this.#setVerdicts([...elsewhere, { peer, ...found, at: now() }])
       return undefined
     } catch (error) {
       if (!(error instanceof AttestationError)) throw error
       this.noteRefusal(peer, error.message)
-      if (this.verdictOf(peer) !== undefined) this.#save({ verdicts: others })
+      if (this.verdictOf(peer) !== undefined) this.#setVerdicts(others)
       return error.message
     }
   }
@@ -147,8 +154,16 @@ export class Attestation {
   /** Call it now and then, so that placing notices the verdicts that have expired. */
   sweep(): void {
     const { verdicts } = this
-    if (verdicts.length === this.#stored.verdicts.length) return
+    if (verdicts.length < this.#stored.verdicts.length) this.#setVerdicts(verdicts)
+  }
+
+  #setVerdicts(verdicts: Verdict[]): void {
     this.#stored = { ...this.#stored, verdicts }
+    try {
+      saveLists(join(this.#options.dataDir, FILE), this.#stored)
+    } catch {
+      // The disk is full, which the node reports. A verdict holds or ends all the same.
+    }
     this.#options.onChange()
   }
 
@@ -165,7 +180,7 @@ export class Attestation {
 
   #save(changes: Partial<Stored>): void {
     const stored = { ...this.#stored, ...changes }
-    saveLists(this.#options.file, stored)
+    saveLists(join(this.#options.dataDir, FILE), stored)
     this.#stored = stored
     this.#options.onChange()
   }

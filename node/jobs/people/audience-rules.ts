@@ -2,7 +2,7 @@
 import type { Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { audienceOf, describeAudience, meansAttested } from '../../../protocol/requester/audience.ts'
+import { audienceOf, describeAudience, needsAttested } from '../../../protocol/requester/audience.ts'
 import { given } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { ANYONE, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
@@ -32,7 +32,7 @@ export function checkRule(text: string, contacts: Contacts, label: string = `--o
       PeopleErrorCode.badRule,
       `${label}: anyone cannot be combined with others; remove one of them`
     )
-  if (rule.names.some((name) => meansAttested(contacts, name))) {
+  if (needsAttested(contacts, [rule])) {
     if (commaList(text).length === 1) return
     throw new PeopleError(
       PeopleErrorCode.badRule,
@@ -88,8 +88,10 @@ export function rulesOfJob(
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
-  const needsAttested = rules.some(({ names }) => names.some((name) => meansAttested(contacts, name)))
-  const help = needsAttested
+  const isAttested = needsAttested(contacts, rules)
+  // A workload waits while its machines reboot, or renew their verdicts after this node has slept.
+  if (isAttested && pinned !== undefined) return rules
+  const help = isAttested
     ? '`swarm attest` lists the attested machines, and why others were refused'
     : '`swarm friends` lists friends and bans, and `swarm own add NAME` marks a machine as yours'
   const advice = rules.length === 0 ? '' : `; ${help}`

@@ -156,6 +156,8 @@ export class People {
     const invitation = this.#invitations().find((each) => each.digest === digest)
     if (invitation === undefined || (invitation.usedBy ?? machine.peer) !== machine.peer) return undefined
     if (this.#banOf(machine.peer) !== undefined || this.#banOf(invitation.name) !== undefined) return undefined
+    // An older version may have made the invitation.
+    if (this.#isReserved(invitation.name)) return undefined
     const invitations = this.#stored.invitations.map((each) =>
       each.digest === digest ? { ...each, usedBy: machine.peer } : each
     )
@@ -164,8 +166,12 @@ export class People {
 
   /** A new friend with this name would get the jobs and datasets of attested machines. @throws PeopleError badRule */
   checkNotReserved(name: string): void {
-    if (nameKey(name) === ATTESTED && this.#find(name) === undefined)
+    if (this.#isReserved(name))
       throw new PeopleError(PeopleErrorCode.badRule, `the name ${name} is reserved for --only attested; choose another`)
+  }
+
+  #isReserved(name: string): boolean {
+    return nameKey(name) === ATTESTED && this.#find(name) === undefined
   }
 
   /** Takes a machine as that of a friend. @throws PeopleError tooMany */

@@ -22,7 +22,7 @@ import type { PoolStatus } from '../../messages/pool.ts'
 import { DEMAND_EVERY_MS } from '../../pool/state.ts'
 import { hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
-import { describeAudience } from '../audience.ts'
+import { describeAudience, needsAttested } from '../audience.ts'
 import { heldBytes } from '../../market/volumes.ts'
 import { namedVolumes } from '../volumes.ts'
 import type { Job } from '../job.ts'
@@ -351,7 +351,9 @@ function retryOrEnd(turn: Turn, job: Job, funnel: Funnel): void {
   const mayGrow = isSplit(job) && feasibleBids(turn, job).some(({ bid }) => bid.largerGpuBusy === true)
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
   const mayReturn = silentPeers(turn, job).length > 0 || hasFitting(job) || hasChainOutage(turn, job)
-  const isPatient = leftMs > 0 && (mayReturn || mayGrow || hasBidAboveCeiling(turn, job))
+  // An attested machine that reboots is not silent but gone, and returns under a new peer ID.
+  const mayAttest = needsAttested(turn.state.contacts, rulesOf(turn.state, job))
+  const isPatient = leftMs > 0 && (mayReturn || mayAttest || mayGrow || hasBidAboveCeiling(turn, job))
   if (isPatient || isInRestartSearch(turn, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, MAX_BUSY_MS)
     return retryAttempt(turn, id, {

@@ -8,6 +8,7 @@ import { swarmVersion } from '../../../core/installation.ts'
 import { kernelImage } from '../../../jobs/attestation/evidence/_image.ts'
 import { softTpm } from '../../../jobs/attestation/evidence/_tpm.ts'
 import { measurementsOf } from '../../../jobs/attestation/evidence/measurements.ts'
+import type { JobView } from '../../../jobs/job.ts'
 import { TestNetwork, unit } from '../../../jobs/running/_network.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
@@ -67,16 +68,21 @@ async function setUp(t: ExecutionContext) {
   writeFileSync(join(workDir, 'machine.json'), JSON.stringify(tpm.identity))
   await swarm('attest add-image v1 image.efi')
   await swarm('attest add-machine rack-1 machine.json')
-  mkdirSync(join(network.dir, 'rack'), { mode: 0o700 })
-  saveMembership(join(network.dir, 'rack'), readToken(await swarm('token create --attested')) as Membership)
-  const rack = await network.start('rack', 'provider', { settings, quote: tpm.quote }, { allow: 'me', price: '5' })
-  await until(() => node.attestation.view.attested.length === 1, TIMEOUT_MS, 20)
-  return { node, cheap, rack, swarm }
+  const token = readToken(await swarm('token create --attested')) as Membership
+  const boot = async (name: string) => {
+    mkdirSync(join(network.dir, name), { mode: 0o700 })
+    saveMembership(join(network.dir, name), token)
+    const booted = await network.start(name, 'provider', { settings, quote: tpm.quote }, { allow: 'me', price: '5' })
+    await until(() => node.attestation.view.attested[0]?.peer === booted.peer, TIMEOUT_MS, 20)
+    return booted
+  }
+  return { node, cheap, boot, swarm }
 }
 
 for (const [title, { commands, replaces }] of Object.entries(ROWS))
   test.serial(`${title}: only the attested machine hears of it`, async (t) => {
-    const { node, cheap, rack, swarm } = await setUp(t)
+    const { node, cheap, boot, swarm } = await setUp(t)
+    const rack = await boot('rack')
     for (const command of commands) await swarm(command)
     const running = () => node.jobs().filter(({ phase }) => phase === 'running')
     t.true(await until(() => running().length === 1, TIMEOUT_MS, 20))
@@ -93,4 +99,14 @@ for (const [title, { commands, replaces }] of Object.entries(ROWS))
     t.regex(await swarm('data where rows'), /^rack .* friend, attested with v1 /m)
     t.regex(await swarm('machines'), /^rack +attested with v1 /m)
     t.regex(await swarm('attest'), /^rack-1 +[0-9a-f]{16} +no +attested .*, with v1/m)
+  })
+
+for (const title of ['service', 'map', 'study', 'pipeline'])
+  test.serial(`${title}: it waits while no machine is attested`, async (t) => {
+    const { node, boot, swarm } = await setUp(t)
+    for (const command of ROWS[title]?.commands ?? []) await swarm(command)
+    t.true(await until(() => node.jobs().some(({ attempt }) => attempt > 1), TIMEOUT_MS, 20))
+    const { peer } = await boot('rack')
+    const runsThere = ({ phase, members }: JobView): boolean => phase === 'running' && members[0]?.peer === peer
+    t.true(await until(() => node.jobs().some(runsThere), TIMEOUT_MS, 20))
   })

@@ -4,6 +4,7 @@ import { DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { recoverAll } from '../../../core/disk/last-good.ts'
 import { CONFIRM, confirmRecoveries, unconfirmedRecoveries } from '../../../core/disk/recoveries.ts'
 import { checkNotRestoring, isUnconfirmedRestore } from '../../../core/disk/restored.ts'
+import { readAttestationFile } from '../../../jobs/attestation/attestation.ts'
 import { People } from '../../../jobs/people/people.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -38,6 +39,9 @@ export async function confirmPeople(invocation: Invocation<{ yes?: true }>): Pro
   if (isPending && !output.json) {
     output.out.line(`friends: ${names(friends)}\nbanned: ${names(bans)}`)
     if (restored) output.out.line(`own machines: ${plain(saved().own.join(', ')) || 'none'}`)
+    const { images, machines } = readAttestationFile(dataDir)
+    if (restored && images.length + machines.length > 0)
+      output.out.line(`images and machines for --only attested: ${names([...images, ...machines])}`)
   }
   if (restored && flags.yes !== true) await askAboutRestore(invocation)
   if (isPending) {
