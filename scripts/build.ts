@@ -25,6 +25,7 @@ const COPIED_FILES = [
   'proto/gen/swarm.js',
   'node/**/*.{py,json,mjs}',
   'node/python/_swarm_bin/*',
+  'node/jobs/attestation/image/*.sh',
   'node/machine/privileged/shared-network/native/*.{c,h}',
   'node/lease/environment/python-lock.txt',
   'node/workloads/fine-tuning/program/requirements.txt',

@@ -6,6 +6,12 @@ export function addAttestCommands(program: Command): void {
   const load = () => import('./lists.ts')
   const about = 'list the images and machines that --only attested accepts (experimental)'
   const add = below(below(program)('attest', about).runs(load, 'showAttestation'))
+  add('build', 'build a locked provider image, and print its measurements')
+    .runs(() => import('./build.ts'), 'buildImage')
+    .argument('<dir>', 'a new directory for image.efi and disk.img')
+    .option('--package <FILE>', "Swarm's npm package (default: this installation)")
+    .option('--mirror <URL>', 'Debian archive or snapshot to build from (default: deb.debian.org)')
+    .option('--nvidia <FILE...>', "Debian packages of NVIDIA's driver, with its DKMS package (untested)")
   add('identify', "print this machine's TPM key and firmware measurements, for `swarm attest add-machine`").runs(
     () => import('./identify.ts'),
     'identify'
