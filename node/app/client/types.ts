@@ -4450,7 +4450,7 @@ export interface Operations {
       warnings?: Array<string> | undefined
     }
   }
-  /** Fine-tune a `model` on the uploaded `file` as `swarm finetune` does, and discard the upload */
+  /** Fine-tune a `model` on the uploaded `file` as `swarm finetune` does, and keep the upload for `--resume` */
   'POST /v1/uploads/:upload/finetune': {
     params: { upload: string }
     body: {

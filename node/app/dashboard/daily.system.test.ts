@@ -196,6 +196,7 @@ test(`${NEEDS_BROWSER} a requester sets a limit and sees her spending, and both 
     await press(each, 'Mark as paid')
     await press(each.getByRole('dialog'), 'Mark as paid')
     await each.getByText('Nothing is unpaid').waitFor()
+    await each.getByText(/^Settled with /).waitFor()
   }
   t.deepEqual([(await anna.bills.earnings()).unpaid, (await lab.bills.earnings()).unpaid], [[], []])
   await press(labPage, 'Mark as unpaid')

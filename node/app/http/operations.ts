@@ -343,7 +343,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       201
     ],
     'POST /v1/uploads/:upload/finetune': [
-      'Fine-tune a `model` on the uploaded `file` as `swarm finetune` does, and discard the upload',
+      'Fine-tune a `model` on the uploaded `file` as `swarm finetune` does, and keep the upload for `--resume`',
       RunningSchema,
       201
     ],

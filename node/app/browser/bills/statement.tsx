@@ -48,8 +48,8 @@ export function StatementCard(props: { opened: Opened; self: string; onClose: ()
       {!isPaid && checked?.valid !== false && receipts.length > 0 && (
         <Ask button="Mark as paid" look="main" title="Has this been paid?" onConfirm={async () => await mark(true)}>
           <p>
-            <Theirs>{isPaid ? `Settled with ${name}` : balanceText(name, totals)}</Theirs> for{' '}
-            {count(receipts.length, 'receipt')}. Marking them moves no money, and the other side marks them too.
+            <Theirs>{balanceText(name, totals)}</Theirs> for {count(receipts.length, 'receipt')}. Marking them moves no
+            money, and the other side marks them too.
           </p>
           {checked === undefined && (
             <p class="muted">If an earlier statement was paid, check its file instead: this one may bill more.</p>
@@ -76,7 +76,7 @@ export function StatementCard(props: { opened: Opened; self: string; onClose: ()
             <p aria-live="polite">
               <span class={`state ${isPaid ? 'good' : 'warn'}`}>{isPaid ? 'paid' : 'unpaid'}</span>{' '}
               <strong>
-                <Theirs>{balanceText(name, totals)}</Theirs>
+                <Theirs>{isPaid ? `Settled with ${name}` : balanceText(name, totals)}</Theirs>
               </strong>
             </p>
             <p class="muted">

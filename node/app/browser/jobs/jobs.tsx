@@ -40,7 +40,7 @@ function List({ parent }: { parent?: string }): JSX.Element {
   }
   const loaded = data === undefined ? [] : [data, ...pages]
   const jobs = rowsOf(parent === undefined ? loaded : loaded.map((page) => ({ jobs: page.jobs })))
-  const none = parent === undefined ? 'No jobs yet. Start one with `swarm run -- python train.py`.' : 'No jobs.'
+  const none = parent === undefined ? 'No jobs yet. Start one under Run.' : 'No jobs.'
   const isFiltered = state !== '' || text !== ''
   return (
     <>
