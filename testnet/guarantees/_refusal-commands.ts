@@ -93,6 +93,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'own remove': [['anna', /not marked/]],
   'project add': [['ci --hours 1', /already exists/]],
   'project remove': [['other', /no project/]],
+  'attest build': [['image --package missing.tgz', /no file missing.tgz/]],
   'attest add-image': [['v1 train.py', /kernel image/]],
   'attest add-machine': [['rack train.py', /not a machine's identity/]],
   'attest remove': [['rack', /no image or machine/]],

@@ -126,6 +126,15 @@ export interface Example {
 const SERVED = { model: 'hf:Qwen/Qwen3-0.6B', gpus: '1' }
 const TRAINED = { ...SERVED, file: 'examples.jsonl', only: 'friends' }
 
+const IMAGE = { pcr4: [SHA256], pcr11: SHA256 }
+const IDENTITY = { key: 'MIIBIjANBg==', pcrs: all(SHA256, '0', '1', '2', '3') }
+const ATTESTATION = {
+  images: [{ name: 'v1', ...IMAGE }],
+  machines: [{ name: 'rack-1', ...IDENTITY, fingerprint: SHA256, hasSnpReport: false }],
+  attested: [{ peer: PEER, machine: 'rack-1', image: 'v1', at: AT }],
+  refused: []
+}
+
 /** By the names of operations. */
 export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/data/buckets/login': { body: { urls: ['s3://lab/corpus'], endpoint: '', region: 'us-east-1' } },
@@ -154,6 +163,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'POST /v1/run/service': {
     body: { folder: FOLDER, model: 'hf:Qwen/Qwen3-0.6B', job: { gpus: '24GB..' }, replicas: 2 }
   },
+  'GET /v1/attestation': { answer: ATTESTATION },
+  'PUT /v1/attestation/images/:name': { body: IMAGE, answer: ATTESTATION },
+  'PUT /v1/attestation/machines/:name': { body: { identity: IDENTITY }, answer: ATTESTATION },
+  'DELETE /v1/attestation/:name': { answer: ATTESTATION },
   'POST /v1/run/model': { body: SERVED },
   'POST /v1/run/model/quote': { body: SERVED },
   'POST /v1/uploads/:upload/finetune': { body: TRAINED },
