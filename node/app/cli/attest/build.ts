@@ -6,7 +6,8 @@ import { asRoot, INSTALLED_IN, IS_PACKAGE } from '../../../core/installation.ts'
 import { BUILD_TOOLS, DEBIAN_MIRROR, makeImage } from '../../../jobs/attestation/image/builder.ts'
 import { findTool } from '../../../machine/privileged/host/command.ts'
 import type { Invocation } from '../../command/command.ts'
-import { UsageError } from '../../command/errors.ts'
+import { CliError, UsageError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import { shellWord } from '../../format/text.ts'
 import { quietly, step } from '../../setup/progress.mjs'
 import { printJson } from '../../terminal/output.ts'
@@ -45,6 +46,9 @@ export async function buildImage({ args, flags, output }: Invocation<BuildFlags>
     output.out.line(`PCR 4   ${built.measurements.pcr4.join('\n     or ')}`)
     output.out.line(`PCR 11  ${built.measurements.pcr11}`)
     output.err.line(`a requester accepts it with: swarm attest add-image NAME ${shellWord(built.image)}`)
+  } catch (error) {
+    if (!interrupt.signal.aborted) throw error
+    throw new CliError(ExitCode.stopped, 'ERR_BUILD_INTERRUPTED', 'the build was interrupted, and has left no files')
   } finally {
     process.off('SIGINT', abort).off('SIGTERM', abort)
     rmSync(temporary, { recursive: true, force: true })

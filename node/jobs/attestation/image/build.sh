@@ -65,9 +65,10 @@ step_swarm() {
 step_python() {
   inside root env XDG_DATA_HOME=/opt SWARM_PYTHON=3.11 swarm setup --json
   chmod 755 root/opt/swarm
-  # On a read-only root, Python would compile its library at each start.
-  inside root bash -ec 'cd /opt/swarm/environments/python-3.11-*/
-    bin/python3.11 -m compileall -qf -x "/tests?/" --invalidation-mode unchecked-hash "$PWD/lib/python3.11"'
+  # On a read-only root, Python would compile its library at each start. pip has compiled asyncssh in a random folder.
+  inside root bash -ec 'all=/opt/swarm/environments
+    $all/python-3.11-*/bin/python3.11 -m compileall -qf -x "/tests?/" --invalidation-mode unchecked-hash \
+      $all/python-3.11-*/lib/python3.11 $all/asyncssh-*'
 }
 
 step_pack() {

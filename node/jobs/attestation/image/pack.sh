@@ -10,8 +10,12 @@ mib=$((1024 * 1024))
 add_files() {
   mkdir -p root/usr/lib/modules root/var/lib/swarm
   cp -a kernel/usr/lib/modules/. root/usr/lib/modules
-  # Whoever plugs something in reaches its driver, and a provider needs none of these.
-  rm -rf "root/usr/lib/modules/$version"/kernel/{sound,net/bluetooth,drivers/{bluetooth,firewire,gpu,media,net/wireless,staging,thunderbolt}}
+  # A provider needs none of these drivers. NVIDIA's may need those for graphics.
+  local drivers=root/usr/lib/modules/$version/kernel/drivers
+  rm -rf "$drivers"/../{sound,net/bluetooth} "$drivers"/{bluetooth,firewire,media,net/wireless,staging,thunderbolt}
+  [ -d nvidia ] || rm -rf "$drivers/gpu"
+  # tpm2-tools and util-linux bring these along, though nothing would start them.
+  rm -rf root/{etc,usr/lib}/systemd root/usr/bin/{systemctl,systemd-*} root/usr/sbin/{agetty,getty,sulogin}
   depmod --basedir root/usr "$version"
   install -D -t root/usr/lib/swarm-image "$here"/{init,lease,operator-input}.sh
   echo swarm > root/etc/hostname
