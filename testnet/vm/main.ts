@@ -3,12 +3,14 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Argument, Command, Option } from 'commander'
 import { findTool } from '../../node/machine/privileged/host/command.ts'
+import { providerImage } from './attested/image.ts'
+import { FIRMWARE } from './attested/machine.ts'
 import { type Suite, SUITES } from './build/base.ts'
 import { CACHE } from './build/cache.ts'
 import { packCheckout } from './build/package.ts'
-import { diskFor, type Result, runSuite } from './runner.ts'
+import { diskFor, type Result, runAlone, runSuite } from './runner.ts'
 import type { Scenario } from './scenario.ts'
-import { SCENARIOS } from './scenarios/all.ts'
+import { IMAGE_SCENARIOS, SCENARIOS } from './scenarios/all.ts'
 import { say, Shell } from './shell.ts'
 
 /** The programs that the test needs, and their Debian packages. */
@@ -21,6 +23,15 @@ const TOOLS = {
   'docker-registry': 'docker-registry'
 }
 
+/** Those that only the scenarios of the provider image need. */
+const IMAGE_TOOLS = {
+  mmdebstrap: 'mmdebstrap',
+  swtpm: 'swtpm',
+  mcopy: 'mtools',
+  'mkfs.vfat': 'dosfstools',
+  sfdisk: 'fdisk'
+}
+
 interface Flags {
   suite?: Suite
   package?: string
@@ -29,10 +40,11 @@ interface Flags {
   json?: true
 }
 
-const list = SCENARIOS.map(({ name, shows }) => `  ${name.padEnd(17)}${shows}`).join('\n')
+const all = [...SCENARIOS, ...IMAGE_SCENARIOS]
+const list = all.map(({ name, shows }) => `  ${name.padEnd(17)}${shows}`).join('\n')
 const command: Command = new Command('npm run test:vm --')
   .description("Use Swarm's npm package on Debian machines under qemu, as their owner would.")
-  .addArgument(new Argument('[scenario...]', 'default: all').choices(SCENARIOS.map(({ name }) => name)))
+  .addArgument(new Argument('[scenario...]', 'default: all').choices(all.map(({ name }) => name)))
   .addOption(new Option('--suite <SUITE>', 'default: all, or trixie for named scenarios').choices(Object.keys(SUITES)))
   .option('--package <FILE>', 'test this package file (default: npm pack of the files that git tracks)')
   .option('--confine', "confine the guest's node")
@@ -44,7 +56,12 @@ const command: Command = new Command('npm run test:vm --')
 const flags = command.opts<Flags>()
 const names = command.args
 
-const missing = Object.entries(TOOLS).flatMap(([tool, name]) => (findTool(tool) === undefined ? [name] : []))
+const hasImage = (flags.suite ?? 'trixie') === 'trixie'
+const ofImage = IMAGE_SCENARIOS.filter(({ name }) => hasImage && (names.length === 0 || names.includes(name)))
+
+const tools = ofImage.length > 0 ? { ...TOOLS, ...IMAGE_TOOLS } : TOOLS
+const missing = Object.entries(tools).flatMap(([tool, name]) => (findTool(tool) === undefined ? [name] : []))
+if (ofImage.length > 0 && !existsSync(FIRMWARE)) missing.push('ovmf')
 if (missing.length > 0) command.error(`programs are missing; type: sudo apt-get install ${missing.join(' ')}`)
 if (process.arch !== 'x64') command.error('the guests are built with their own programs, which needs an x86-64 machine')
 // npm runs scripts in the repository's folder.
@@ -64,17 +81,23 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => i
 const [scratch, logs] = [mkdtempSync('/var/tmp/swarm-vm-'), mkdtempSync('/var/tmp/swarm-vm-logs-')]
 const shell = new Shell(join(logs, 'commands.log'), interrupt.signal)
 const results: Result[] = []
+
+function record(result: Result): void {
+  const { scenario, seconds, error } = result
+  say(error === undefined ? `  ✓ ${scenario} (${seconds} s)` : `  ✗ ${scenario} (${seconds} s): ${error}`)
+  results.push(result)
+}
+
 try {
   say(`all commands and their output: ${shell.log}`)
   const run = { shell, scratch, logs, isConfined: flags.confine === true, file: given ?? (await packCheckout(shell)) }
   for (const suite of Object.keys(SUITES) as Suite[]) {
     if (flags.buildOnly) for (const scenario of scenariosOf(suite)) await diskFor(run, suite, scenario)
-    else
-      for await (const result of runSuite(run, suite, scenariosOf(suite))) {
-        const { scenario, seconds, error } = result
-        say(error === undefined ? `  ✓ ${scenario} (${seconds} s)` : `  ✗ ${scenario} (${seconds} s): ${error}`)
-        results.push(result)
-      }
+    else for await (const result of runSuite(run, suite, scenariosOf(suite))) record(result)
+  }
+  for (const scenario of ofImage) {
+    if (flags.buildOnly) await providerImage(shell, run.file)
+    else record(await runAlone(run, scenario))
   }
   process.exitCode = results.some(({ error }) => error !== undefined) ? 1 : 0
 } catch (error) {

@@ -3,17 +3,11 @@ import { join } from 'node:path'
 import { type Suite, SUITES } from './build/base.ts'
 import { type Disk, diskWith } from './build/disk.ts'
 import { packRelease } from './build/package.ts'
-import type { Scenario } from './scenario.ts'
-import { say, type Shell } from './shell.ts'
+import type { ImageScenario, Scenario, Workplace } from './scenario.ts'
+import { say } from './shell.ts'
 import { Site } from './site.ts'
 
-export interface Run {
-  shell: Shell
-  /** The package under test. */
-  file: string
-  /** For the copies of disks. */
-  scratch: string
-  logs: string
+export interface Run extends Workplace {
   isConfined: boolean
 }
 
@@ -72,4 +66,17 @@ export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scen
   } finally {
     await close()
   }
+}
+
+export async function runAlone(run: Run, { name, shows, runAlone }: ImageScenario): Promise<Result> {
+  say(`provider image: ${name}: ${shows}`)
+  const start = performance.now()
+  let outcome: Pick<Result, 'error'> = {}
+  try {
+    await runAlone({ ...run, logs: join(run.logs, name) })
+  } catch (thrown) {
+    run.shell.signal.throwIfAborted()
+    outcome = { error: thrown instanceof Error ? thrown.message : String(thrown) }
+  }
+  return { suite: 'trixie', scenario: name, seconds: Math.round((performance.now() - start) / 1000), ...outcome }
 }

@@ -1,4 +1,5 @@
 /** One thing that an owner or a requester does. It starts with the service running and idle, and throws if anything is wrong. */
+import type { Shell } from './shell.ts'
 import type { Site } from './site.ts'
 
 export interface Scenario {
@@ -16,4 +17,18 @@ export interface Scenario {
   spoilsGuest?: 'failure' | 'always'
   /** @param file the package under test */
   run: (site: Site, file: string) => Promise<void>
+}
+
+export interface Workplace {
+  shell: Shell
+  /** The package under test. */
+  file: string
+  /** For the copies of disks. */
+  scratch: string
+  logs: string
+}
+
+/** A scenario about the provider image, which is Debian 13 and has no login. It boots its own machine. */
+export interface ImageScenario extends Pick<Scenario, 'name' | 'shows'> {
+  runAlone: (workplace: Workplace) => Promise<void>
 }

@@ -1,6 +1,8 @@
 /** All scenarios, in the order in which they run. Those that need a new guest afterward come last. */
-import type { Scenario } from '../scenario.ts'
+import type { ImageScenario, Scenario } from '../scenario.ts'
 import { ubuntuProfiles } from './apparmor.ts'
+import { attestation, sameImage } from './attestation.ts'
+import { badDisks, changedBoot } from './changed-boot.ts'
 import { apt, datasets, image, requirements } from './contents.ts'
 import { removal, update } from './installation.ts'
 import { memory, ray, sharedJob } from './jobs.ts'
@@ -31,3 +33,5 @@ export const SCENARIOS: readonly Scenario[] = [
   removal,
   update
 ]
+
+export const IMAGE_SCENARIOS: readonly ImageScenario[] = [attestation, changedBoot, badDisks, sameImage]
