@@ -30,7 +30,7 @@ export async function buildImage({ args, flags, output }: Invocation<BuildFlags>
   // An interrupted build still removes its gigabytes. unshare ignores SIGTERM.
   const interrupt = new AbortController()
   const abort = (): void => interrupt.abort()
-  process.on('SIGINT', abort).on('SIGTERM', abort)
+  process.on('SIGINT', abort).on('SIGTERM', abort).on('SIGHUP', abort)
   const limits = { signal: interrupt.signal, timeout: STEP_DEADLINE_MS, killSignal: 'SIGKILL' } as const
   try {
     const built = await makeImage({
@@ -50,7 +50,7 @@ export async function buildImage({ args, flags, output }: Invocation<BuildFlags>
     if (!interrupt.signal.aborted) throw error
     throw new CliError(ExitCode.stopped, 'ERR_BUILD_INTERRUPTED', 'the build was interrupted, and has left no files')
   } finally {
-    process.off('SIGINT', abort).off('SIGTERM', abort)
+    process.off('SIGINT', abort).off('SIGTERM', abort).off('SIGHUP', abort)
     rmSync(temporary, { recursive: true, force: true })
   }
 }

@@ -3,7 +3,7 @@ import { createHash, createPublicKey, type KeyObject, verify } from 'node:crypto
 import { AttestationError } from './errors.ts'
 import { type Evidence, QUOTED_PCRS } from './schema.ts'
 
-const LABEL = 'swarm attestation 1'
+const LABEL = 'swarm/attestation/1'
 const MIN_KEY_BITS = 2048
 /** TPM_GENERATED_VALUE and TPM_ST_ATTEST_QUOTE. A restricted key signs no outside data that starts like this. */
 const QUOTE_HEADER = 'ff5443478018'

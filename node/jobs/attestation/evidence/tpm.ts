@@ -11,11 +11,14 @@ const TIMEOUT_MS = 60_000
 const PCR_BYTES = 32
 const AZURE_KEY = '0x81000003'
 const AZURE_REPORT = '0x1400001'
-/** The TPM derives the same key from these each time. `restricted` keeps it from signing forged quotes. */
+/**
+ * The TPM derives the same key from these each time. `restricted` keeps it from signing forged quotes. Without `noda`,
+ * the TPM would take each power cut for a guessed password, and lock the key after a few.
+ */
 const KEY_TEMPLATE = [
   '--hierarchy=e',
   '--key-algorithm=rsa2048:rsassa-sha256:null',
-  '--attributes=fixedtpm|fixedparent|sensitivedataorigin|userwithauth|restricted|sign'
+  '--attributes=fixedtpm|fixedparent|sensitivedataorigin|userwithauth|restricted|sign|noda'
 ]
 
 export async function takeQuote(qualifying: Buffer, signal: AbortSignal): Promise<Evidence> {

@@ -143,7 +143,7 @@ run_node() {
     > /var/lib/swarm/node.out 2> /var/lib/swarm/node.log &
   local node=$!
   while kill -0 $node && ! grep -q '^running' /var/lib/swarm/node.{out,log}; do sleep 2; done
-  kill -0 $node || finish 'failed: the node did not start; check that the token is complete'
+  kill -0 $node || finish 'failed: the node did not start; the token may be incomplete, expired or revoked'
   report running
   wait $node
   finish "stopped: the node exited with code $?"

@@ -5,9 +5,10 @@ is_address() {
   [[ $1 =~ ^$part\.$part\.$part\.$part$ ]]
 }
 
-# is_token FILE
+# is_token FILE: also with a byte order mark or in UTF-16, as Windows saves it and the node reads it.
 is_token() {
-  [ "$(stat -c %s "$1")" -le 8192 ] && [ "$(tr -d '\r\n' < "$1" | grep -acxE 'swarm-token-[A-Za-z0-9]+')" = 1 ]
+  [ "$(stat -c %s "$1")" -le 8192 ] &&
+    [ "$(LC_ALL=C tr -d '\0\377\376\357\273\277\r\n' < "$1" | grep -acxE ' *swarm-token-[A-Za-z0-9]+ *')" = 1 ]
 }
 
 # read_network FILE: sets address, gateway, dns and mac. Fails on any other line, and without an address.
@@ -35,5 +36,6 @@ use_network() {
   local server
   ip address replace "$address" dev "$1" || return 1
   [ -z "$gateway" ] || ip route replace default via "$gateway" dev "$1" onlink || return 1
-  for server in $dns; do echo "nameserver $server"; done > /run/resolv.conf
+  # The lease of a second network card may have no name servers.
+  [ -z "$dns" ] || for server in $dns; do echo "nameserver $server"; done > /run/resolv.conf
 }

@@ -9,7 +9,7 @@ import { SCRIPTS_FOLDER } from './builder.ts'
 const onLinux = process.platform === 'linux' ? test : test.skip
 
 /** What the line prints for a file with this text. Undefined if it fails. */
-function parse(line: string, text: string): string | undefined {
+function parse(line: string, text: string | Buffer): string | undefined {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-operator-'))
   try {
     writeFileSync(join(folder, 'file'), text)
@@ -47,6 +47,8 @@ onLinux('any other line refuses the whole network file', (t) => {
 
 onLinux('a token file has a token and nothing else', (t) => {
   t.is(parse('is_token file', 'swarm-token-3xYz\r\n'), '')
+  for (const encoding of ['utf8', 'utf16le'] as const)
+    t.is(parse('is_token file', Buffer.from('\ufeffswarm-token-3xYz \r\n', encoding)), '', encoding)
   for (const text of ['', 'swarm-token-', 'swarm-token-3xYz --allow everyone', 'swarm-token-3xYz\nSWARM_ALLOW=*\n'])
     t.is(parse('is_token file', text), undefined, text)
 })
