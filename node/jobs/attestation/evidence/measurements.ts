@@ -35,7 +35,7 @@ export function measurementsOf(image: Buffer): Measurements {
   const unknown = sections.find(({ name }) => !MEASURED.includes(name) && !UNMEASURED.test(name))
   if (unknown) {
     const name = unknown.name.replace(/[^!-~]/g, '?')
-    throw new AttestationError(`Swarm cannot predict how the section ${name} is measured. Build the image without it.`)
+    throw new AttestationError(`Swarm cannot predict how the section ${name} is measured; build the image without it`)
   }
   const firmware = [sha256('Calling EFI Application from Boot Option'), sha256(Buffer.alloc(4)), digest]
   const stub = MEASURED.flatMap((name) => {
@@ -101,5 +101,5 @@ function sha256(data: Buffer | string): Buffer {
 }
 
 function notAnImage(reason: string): AttestationError {
-  return new AttestationError(`The file is not a unified kernel image: ${reason}.`)
+  return new AttestationError(`the file is not a unified kernel image: ${reason}`)
 }

@@ -36,20 +36,20 @@ export function keyFingerprint(key: string): string {
 export function checkQuote(evidence: Evidence, qualifying: Buffer): void {
   const message = Buffer.from(evidence.message, 'base64')
   if (!verify('sha256', message, parseKey(evidence.key), Buffer.from(evidence.signature, 'base64'))) {
-    throw new AttestationError("The quote was not signed by the machine's attestation key.")
+    throw new AttestationError("the quote was not signed by the machine's attestation key")
   }
   const quote = parseQuote(message)
   if (!quote.qualifying.equals(qualifying)) {
-    throw new AttestationError('The quote was made for another challenge, requester, machine or network.')
+    throw new AttestationError('the quote was made for another challenge, requester, machine or network')
   }
   if (quote.selected.join() !== QUOTED_PCRS.join()) {
-    throw new AttestationError(`The quote does not cover exactly PCR ${QUOTED_PCRS.join(', ')}.`)
+    throw new AttestationError(`the quote does not cover exactly PCR ${QUOTED_PCRS.join(', ')}`)
   }
   // Values of other lengths could shift bytes between registers and keep the digest.
   const values = QUOTED_PCRS.map((index) => evidence.pcrs[index])
   const digest = createHash('sha256').update(values.join(''), 'hex')
   if (!values.every((value) => /^[0-9a-f]{64}$/.test(value)) || !quote.digest.equals(digest.digest())) {
-    throw new AttestationError('The PCR values are not those that the TPM signed.')
+    throw new AttestationError('the PCR values are not those that the TPM signed')
   }
 }
 
@@ -58,12 +58,12 @@ function parseKey(key: string): KeyObject {
   try {
     parsed = createPublicKey({ key: Buffer.from(key, 'base64'), format: 'der', type: 'spki' })
   } catch (cause) {
-    throw new AttestationError('The attestation key is not a public key.', { cause })
+    throw new AttestationError('the attestation key is not a public key', { cause })
   }
   const { modulusLength = 0, publicExponent = 0n } = parsed.asymmetricKeyDetails ?? {}
   // With the exponent 1, anybody can sign.
   if (parsed.asymmetricKeyType !== 'rsa' || modulusLength < MIN_KEY_BITS || publicExponent < 3n) {
-    throw new AttestationError(`The attestation key is not an RSA key of at least ${MIN_KEY_BITS} bits.`)
+    throw new AttestationError(`the attestation key is not an RSA key of at least ${MIN_KEY_BITS} bits`)
   }
   return parsed
 }
@@ -73,21 +73,21 @@ function parseQuote(message: Buffer): { qualifying: Buffer; selected: number[]; 
   let offset = 0
   const take = (length: number): Buffer => {
     offset += length
-    if (offset > message.length) throw new AttestationError('The quote is cut off.')
+    if (offset > message.length) throw new AttestationError('the quote is cut off')
     return message.subarray(offset - length, offset)
   }
   const takeSized = (): Buffer => take(take(2).readUInt16BE())
 
-  if (take(6).toString('hex') !== QUOTE_HEADER) throw new AttestationError('The message is not a quote of a TPM.')
+  if (take(6).toString('hex') !== QUOTE_HEADER) throw new AttestationError('the message is not a quote of a TPM')
   takeSized() // the signer's name
   const qualifying = takeSized()
   take(CLOCK_AND_FIRMWARE_BYTES)
   if (take(6).toString('hex') !== ONE_SHA256_BANK) {
-    throw new AttestationError('The quote does not cover exactly the SHA-256 bank.')
+    throw new AttestationError('the quote does not cover exactly the SHA-256 bank')
   }
   const bitmap = take(take(1).readUInt8())
   const selected = [...Array(8 * bitmap.length).keys()].filter((pcr) => bitmap.readUInt8(pcr >> 3) & (1 << (pcr & 7)))
   const digest = takeSized()
-  if (offset !== message.length) throw new AttestationError('The quote has extra bytes at its end.')
+  if (offset !== message.length) throw new AttestationError('the quote has extra bytes at its end')
   return { qualifying, selected, digest }
 }

@@ -40,35 +40,33 @@ export function checkHardwareReport(identity: Identity, chainPem: string, option
   const littleEndian = (at: number): Uint8Array => report.subarray(at, at + P384_BYTES).toReversed()
   const signature = Buffer.concat([littleEndian(Snp.r), littleEndian(Snp.s)])
   if (!verify('sha384', report.subarray(0, Snp.r), { key, dsaEncoding: 'ieee-p1363' }, signature)) {
-    throw new AttestationError(
-      "The hardware report was not signed by the chain's VCEK. Get this machine's chain again."
-    )
+    throw new AttestationError("the hardware report was not signed by the chain's VCEK; get this machine's chain again")
   }
   const policy = report.readUInt32LE(Snp.policy)
-  if (policy & POLICY_DEBUG) throw new AttestationError('The guest allows debugging, so its host can read its memory.')
+  if (policy & POLICY_DEBUG) throw new AttestationError('the guest allows debugging, so its host can read its memory')
   if (policy & POLICY_MIGRATION_AGENT) {
-    throw new AttestationError('The guest allows a migration agent, which can export its memory.')
+    throw new AttestationError('the guest allows a migration agent, which can export its memory')
   }
   if (report.readUInt32LE(Snp.vmpl) !== 0) {
-    throw new AttestationError('The hardware report was not requested from VMPL 0, where the TPM runs.')
+    throw new AttestationError('the hardware report was not requested from VMPL 0, where the TPM runs')
   }
   const digest = createHash('sha256').update(runtimeData).digest()
   if (!digest.equals(report.subarray(Snp.reportData, Snp.reportData + digest.length))) {
-    throw new AttestationError("The hardware report's runtime data are not those that the processor signed.")
+    throw new AttestationError("the hardware report's runtime data are not those that the processor signed")
   }
   if (keyFingerprint(boundKeyOf(runtimeData)) !== keyFingerprint(identity.key)) {
-    throw new AttestationError('The hardware report binds another attestation key.')
+    throw new AttestationError('the hardware report binds another attestation key')
   }
 }
 
 function unwrap(hardwareReport: string | undefined): { report: Buffer; runtimeData: Buffer } {
-  if (hardwareReport === undefined) throw new AttestationError('The machine has no hardware report.')
+  if (hardwareReport === undefined) throw new AttestationError('the machine has no hardware report')
   const hcl = Buffer.from(hardwareReport, 'base64')
   if (hcl.length < Hcl.data || hcl.toString('latin1', 0, 4) !== 'HCLA') {
-    throw new AttestationError("The hardware report is not in Azure's format.")
+    throw new AttestationError("the hardware report is not in Azure's format")
   }
   if (hcl.readUInt32LE(Hcl.type) !== HCL_TYPE_SNP) {
-    throw new AttestationError('The hardware report is not from AMD SEV-SNP, the only kind that Swarm can check.')
+    throw new AttestationError('the hardware report is not from AMD SEV-SNP, the only kind that Swarm can check')
   }
   const runtimeData = hcl.subarray(Hcl.data, Hcl.data + hcl.readUInt32LE(Hcl.dataBytes))
   return { report: hcl.subarray(Hcl.report), runtimeData }
@@ -77,21 +75,21 @@ function unwrap(hardwareReport: string | undefined): { report: Buffer; runtimeDa
 function chipKeyOf(chainPem: string, { roots = AMD_ROOTS, nowAt = Date.now() }: Options): KeyObject {
   const [vcek, ask, ark, extra] = chainPem.split(PEM_BEGIN, 5).slice(1).map(parseCertificate)
   if (!vcek || !ask || !ark || extra) {
-    throw new AttestationError('The chain must have three certificates in PEM: VCEK, ASK and ARK, in this order.')
+    throw new AttestationError('the chain must have three certificates in PEM: VCEK, ASK and ARK, in this order')
   }
   if (!roots.includes(createHash('sha256').update(ark.certificate.raw).digest('hex'))) {
-    throw new AttestationError("The chain does not end with AMD's root (ARK) for Milan, Genoa or Turin.")
+    throw new AttestationError("the chain does not end with AMD's root (ARK) for Milan, Genoa or Turin")
   }
   if (!ask.certificate.ca || !ask.certificate.verify(ark.key) || !vcek.certificate.verify(ask.key)) {
-    throw new AttestationError('The chain is broken: its ARK must have signed its ASK, and its ASK its VCEK.')
+    throw new AttestationError('the chain is broken: its ARK must have signed its ASK, and its ASK its VCEK')
   }
   for (const { validFrom, validTo } of [vcek.certificate, ask.certificate, ark.certificate]) {
     if (!(Date.parse(validFrom) <= nowAt && nowAt <= Date.parse(validTo))) {
-      throw new AttestationError(`A certificate of the chain is valid only from ${validFrom} to ${validTo}.`)
+      throw new AttestationError(`a certificate of the chain is valid only from ${validFrom} to ${validTo}`)
     }
   }
   if (vcek.key.asymmetricKeyDetails?.namedCurve !== 'secp384r1') {
-    throw new AttestationError("The chain's first certificate is not a VCEK.")
+    throw new AttestationError("the chain's first certificate is not a VCEK")
   }
   return vcek.key
 }
@@ -101,7 +99,7 @@ function parseCertificate(afterBegin: string): { certificate: X509Certificate; k
     const certificate = new X509Certificate(PEM_BEGIN + afterBegin)
     return { certificate, key: certificate.publicKey }
   } catch (cause) {
-    throw new AttestationError('A certificate of the chain is damaged.', { cause })
+    throw new AttestationError('a certificate of the chain is damaged', { cause })
   }
 }
 
@@ -111,6 +109,6 @@ function boundKeyOf(runtimeData: Buffer): string {
     const key = keys.find(({ kid }) => kid === 'HCLAkPub') ?? {}
     return createPublicKey({ key, format: 'jwk' }).export({ type: 'spki', format: 'der' }).toString('base64')
   } catch (cause) {
-    throw new AttestationError('The hardware report names no attestation key.', { cause })
+    throw new AttestationError('the hardware report names no attestation key', { cause })
   }
 }

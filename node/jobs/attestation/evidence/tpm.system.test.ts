@@ -81,10 +81,10 @@ real(`${reason}Azure's key and report are used where they exist`, async (t) => {
 real(`${reason}a missing TPM or tool is named, and a quote can be cancelled`, async (t) => {
   await using empty = await mkdtempDisposable(join(tmpdir(), 'swtpm-'))
   process.env['TPM2TOOLS_TCTI'] = `device:${empty.path}/none`
-  await t.throwsAsync(readIdentity(), { instanceOf: AttestationError, message: /^No TPM 2\.0/ })
+  await t.throwsAsync(readIdentity(), { instanceOf: AttestationError, message: /^no TPM 2\.0/ })
   await t.throwsAsync(takeQuote(qualifying, AbortSignal.abort(new Error('stopped'))), { message: 'stopped' })
   const path = process.env['PATH']
   t.teardown(() => void (process.env['PATH'] = path))
   process.env['PATH'] = empty.path
-  await t.throwsAsync(readIdentity(), { instanceOf: AttestationError, message: /Install the package tpm2-tools/ })
+  await t.throwsAsync(readIdentity(), { instanceOf: AttestationError, message: /install the package tpm2-tools/ })
 })

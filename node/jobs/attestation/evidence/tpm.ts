@@ -81,7 +81,7 @@ class Tools {
   async readPcrs(indexes: readonly number[]): Promise<Record<string, string>> {
     const values = await readFile(join(this.#folder, 'pcrs'))
     if (values.length !== indexes.length * PCR_BYTES) {
-      throw new AttestationError("The TPM has no SHA-256 bank. Switch it on in the firmware's settings.")
+      throw new AttestationError("the TPM has no SHA-256 bank; switch it on in the firmware's settings")
     }
     return Object.fromEntries(
       indexes.map((pcr, i) => [pcr, values.toString('hex', i * PCR_BYTES, (i + 1) * PCR_BYTES)])
@@ -116,10 +116,10 @@ class Tools {
   }
 
   #explain(tool: string, { code, killed, stderr = '' }: Failure): string {
-    if (code === 'ENOENT') return `${tool} is not installed. Install the package tpm2-tools.`
-    if (killed) return `The TPM did not answer ${tool} within ${TIMEOUT_MS / 1000} s.`
+    if (code === 'ENOENT') return `${tool} is not installed; install the package tpm2-tools`
+    if (killed) return `the TPM did not answer ${tool} within ${TIMEOUT_MS / 1000} s`
     if (stderr.includes('Could not load tcti')) {
-      return `No TPM 2.0 can be opened at ${this.#tcti}. Switch it on in the settings of the firmware or virtual machine.`
+      return `no TPM 2.0 can be opened at ${this.#tcti}; switch it on in the settings of the firmware or virtual machine`
     }
     return `${tool} failed: ${/^ERROR: (.*)/m.exec(stderr)?.[1] ?? stderr.trim()}`
   }
