@@ -13,7 +13,8 @@ import { RENEW_MS, VALID_MS } from './attestation.ts'
 import { softTpm } from './evidence/_tpm.ts'
 
 async function setUp(t: ExecutionContext, program = async (): Promise<number> => 0) {
-  const network = await TestNetwork.create(t, { program }, { checkInMs: 300 })
+  // A token drops a machine after six missed check-ins, which a busy computer must not cause.
+  const network = await TestNetwork.create(t, { program }, { checkInMs: 1500 })
   const time = { aheadMs: 0 }
   const clock = { ...systemClock, wallMs: () => Date.now() + time.aheadMs }
   const owner = await network.start('owner', 'requester', { clock })
@@ -126,4 +127,16 @@ test('a restart of the requester keeps the verdict, and an older version finds n
   await network.crash('rack')
   t.deepEqual(attested(await network.start('owner', 'requester', { checkInMs: HOUR_MS })), [rack.peer])
   t.deepEqual(JSON.parse(readFileSync(join(network.dir, 'owner', 'tokens.json'), 'utf8')).tokens, [])
+})
+
+test('a reboot leaves no offline machine in the list', async (t) => {
+  const { network, owner, boot, soon } = await setUp(t)
+  const listed = async (): Promise<string[]> => (await owner.machines.list()).map(({ peer }) => peer)
+  const first = await boot('first')
+  await soon(() => attested(owner).includes(first.peer))
+  t.deepEqual(await listed(), [owner.peer, first.peer])
+  await network.crash('first')
+  const second = await boot('second')
+  await soon(() => attested(owner).includes(second.peer) && owner.tokens.view[0]?.machines.length === 1)
+  t.deepEqual(await listed(), [owner.peer, second.peer])
 })

@@ -1,5 +1,5 @@
 /** The list of machines: this node's own, its friends' and those of its private network. */
-import { NO_REQUIREMENTS, type PeerId, type ResourceAdvert } from '../../../protocol/messages/messages.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { given } from '../../core/given.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../core/text/duration.ts'
@@ -9,6 +9,7 @@ import type { P2p, PeerView } from '../../network/p2p/p2p.ts'
 import type { MemberNames } from '../people/member-names.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnTokens } from '../tokens/own-tokens.ts'
+import { Adverts } from './adverts.ts'
 import { askForReport } from './ask.ts'
 import { DialQueue } from './dial-queue.ts'
 import { type KnownMachines, lastingPart } from './known-machines.ts'
@@ -20,8 +21,6 @@ const WATCH_MS = 5_000
 const SAVE_MS = 10 * MINUTE_MS
 /** A list waits this long for reports. Later ones are in the next list. */
 const LIST_MS = 3_000
-const LOOKUP_MS = 5_000
-const MAX_ADVERTS = 1024
 /** How long an answer counts while somebody looks at the list, and while nobody does. */
 const FRESH_MS = { online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
 /** A member or a token's machine that stays away for this long leaves the list. */
@@ -31,7 +30,6 @@ const KEPT_MS = 90 * DAY_MS
 const OVERDUE_MS = 20_000
 const NO_REPORT: Report = { name: '', version: '', units: [], warnings: [] }
 
-type Adverts = ReadonlyMap<PeerId, ResourceAdvert>
 type Relation = MachineView['relation']
 
 export interface MachinesOptions {
@@ -54,11 +52,12 @@ export class Machines {
   readonly #dials = { likely: new DialQueue(16), unlikely: new DialQueue(4) }
   readonly #answers = new Map<PeerId, { isOnline: boolean; atMono: number }>()
   readonly #asking = new Map<PeerId, Promise<void>>()
-  #adverts: { atMono: number; found: Promise<Adverts | undefined> } | undefined
+  readonly #adverts: Adverts
   readonly #timers: NodeJS.Timeout[] = []
 
   constructor(options: MachinesOptions) {
     this.#options = options
+    this.#adverts = new Adverts(options.p2p, this.#closing.signal)
   }
 
   start(): void {
@@ -126,7 +125,7 @@ export class Machines {
       ...gone.map(async (peer) => await this.#dial(peer, true))
     ]
 
-    const adverts = isPrivate ? await this.#findAdverts() : undefined
+    const adverts = isPrivate ? await this.#adverts.find() : undefined
     const skipped = new Set([p2p.self, ...connected.keys(), ...gone, ...people.contacts.banned])
     const contactOf = (peer: PeerId): number => known.all.get(peer)?.lastContactAt ?? 0
     const dialed = [...new Set([...listed, ...(adverts?.keys() ?? [])])]
@@ -185,7 +184,7 @@ export class Machines {
 
   /** Without an advert, there is still the version with which it identifies itself. Undefined if the lookup has failed. */
   async #reportFromAdvert(peer: PeerId): Promise<Report | undefined> {
-    const adverts = await this.#findAdverts()
+    const adverts = await this.#adverts.find()
     if (adverts === undefined) return undefined
     const advert = adverts.get(peer)
     const advertised = advert && ReportSchema.safeParse(advertReport(advert)).data
@@ -193,19 +192,6 @@ export class Machines {
     const { name, version, units } = this.#options.known.all.get(peer)?.report ?? NO_REPORT
     const identified = /^swarm\/(\S+)/.exec(this.#connected().get(peer)?.agent ?? '')?.[1]?.slice(0, MAX_NAME_CHARS)
     return { name, version: identified ?? version, units, warnings: [], notOffered: 'no-advert', isFromAdvert: true }
-  }
-
-  async #findAdverts(): Promise<Adverts | undefined> {
-    if (this.#adverts === undefined || performance.now() - this.#adverts.atMono > LOOKUP_MS)
-      this.#adverts = { atMono: performance.now(), found: this.#lookUp().catch(() => undefined) }
-    return await this.#adverts.found
-  }
-
-  async #lookUp(): Promise<Adverts | undefined> {
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(LOOKUP_MS)])
-    const { candidates } = await this.#options.p2p.lookup(NO_REQUIREMENTS, MAX_ADVERTS, signal)
-    if (signal.aborted && candidates.length === 0) return undefined
-    return new Map(candidates.map(({ peer, advert }) => [peer, advert.body]))
   }
 
   #connected(): Map<PeerId, PeerView> {
@@ -230,6 +216,8 @@ export class Machines {
       if (report?.isTemporary === true || now() - lastContactAt > KEPT_MS) continue
       // A token drops its machines soon after they have gone offline.
       const joinedWith = ownTokens.find(token)
+      // An attested machine has a new peer ID after each boot, so this one never returns.
+      if (joinedWith?.attested === true) continue
       if (joinedWith !== undefined) relations.set(peer, joinedWith.mine ? 'mine' : 'friend')
       else if (isPrivate) relations.set(peer, 'member')
     }
@@ -266,7 +254,7 @@ export class Machines {
 }
 
 /** Compares the three numbers only, so `0.6.0-dev` is as new as `0.6.0`. */
-export function isOlderVersion(version: string, other: string): boolean {
+function isOlderVersion(version: string, other: string): boolean {
   const [own, theirs] = [version, other].map((text) => /^\d+\.\d+\.\d+/.exec(text)?.[0])
   return own !== undefined && theirs !== undefined && own.localeCompare(theirs, 'en', { numeric: true }) < 0
 }
