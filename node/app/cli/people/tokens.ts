@@ -33,7 +33,7 @@ export async function createToken(
     out.line(created.token)
     err.line(
       flags.attested
-        ? "put this into the file `token` on each machine's settings disk; `swarm attest` shows who is attested"
+        ? "put this into the file `token` on each machine's FAT disk; `swarm attest` shows who is attested"
         : 'on each machine, set SWARM_JOIN_TOKEN to this and run: swarm start --sandbox auto'
     )
     err.line(
