@@ -55,6 +55,9 @@ const UNUSED_FILES = [
   // Bundles for a browser's script tag.
   'node_modules/{@libp2p/*,@chainsafe/*,@multiformats/*,libp2p,datastore-*}/dist/index.min.js',
   'node_modules/protobufjs/dist',
+  // Documentation.
+  'node_modules/**/{CHANGELOG.md,typedoc-urls.json}',
+  'node_modules/pino/docs',
   // Sources and tests.
   'node_modules/{zod,micro-eth-signer,micro-packed}/src',
   'node_modules/**/@noble/*/src',
