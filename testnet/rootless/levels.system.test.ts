@@ -28,8 +28,8 @@ test(`a container offers only after consent, only to friends, and only what it h
   t.like(ran, { code: 0, stdout: '[pod] hello\n' }, ran.stderr)
   t.regex(ran.stderr, /pod: process sandbox, without network isolation/)
   for (const [words, why] of [
-    ['--isolation full -- true', /asked full, have the process sandbox/],
-    ['--egress none -- true', /asked network/],
+    ['--isolation full -- true', /needs full, has the process sandbox/],
+    ['--egress none -- true', /needs network/],
     ['--volume cache:cache -- true', /keeps no volumes/],
     ['-- ls /ray/output', /has no fixed paths/]
   ] as const)

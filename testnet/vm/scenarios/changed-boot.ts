@@ -46,7 +46,7 @@ const CHANGES: Change[] = [
     verdict: /PCR 13\b/
   },
   { what: 'a network card with an option ROM', flags: ['-device', 'virtio-net-pci,addr=10'], verdict: /PCR [12]\b/ },
-  { what: 'more memory', flags: ['-m', '3584'], verdict: /PCR 0\b/ },
+  { what: 'more memory, which this firmware does not measure', flags: ['-m', '3584'], verdict: /^attested$/ },
   {
     what: 'a systemd unit in SMBIOS, which nothing reads',
     flags: ['-smbios', `type=11,value=io.systemd.credential.binary:systemd.extra-unit.default.target=${UNIT}`],
