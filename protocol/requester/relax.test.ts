@@ -7,14 +7,14 @@ import { isRuledOut } from './placing/plan.ts'
 
 const requirements = { sha256: 'a'.repeat(64), sizeBytes: 9 }
 /** A job that would like the Python of its project, and takes another one if it cannot have it. */
-const wishing = (nodes = 1): JobSpec =>
+const preferringPython = (nodes = 1): JobSpec =>
   specOf(
     { requirements, otherwise: [{ requirements, needs: needsOf({ nodes, requirements: requirements.sha256 }) }] },
     { nodes, requirements: requirements.sha256, python: '3.11' }
   )
 
 function forming(peers: string[]): Script {
-  const script = new Script().offered(peers, wishing(peers.length))
+  const script = new Script().offered(peers, preferringPython(peers.length))
   for (const peer of script.job().awards) script.grant(peer)
   for (const peer of peersOf(script)) script.lease(peer)
   return script
@@ -42,8 +42,8 @@ test('a job whose packages cannot be installed ends, and does not run without th
 })
 
 const optional = (): JobSpec => ({
-  ...wishing(),
-  otherwise: [...(wishing().otherwise ?? []), { needs: needsOf({ python: '3.11' }), withoutPackages: true }]
+  ...preferringPython(),
+  otherwise: [...(preferringPython().otherwise ?? []), { needs: needsOf({ python: '3.11' }), withoutPackages: true }]
 })
 
 test('a job with optional packages runs without them if they fail, with its Python and on the same provider', (t) => {
@@ -63,7 +63,7 @@ test('optional packages are not given up just because the network has no provide
 })
 
 test('a job for whose Python there is no provider asks again for any, with its packages', (t) => {
-  const script = new Script().offered([], wishing())
+  const script = new Script().offered([], preferringPython())
   script.candidates(['p1'])
   script.receive('p1', refusal(RefusalCode.environment))
   while (script.event('job:relaxed') === undefined) script.pass(10)
@@ -72,7 +72,7 @@ test('a job for whose Python there is no provider asks again for any, with its p
 })
 
 test("a job takes an older provider's Ray without a warning about its Python", (t) => {
-  const spec = wishing()
+  const spec = preferringPython()
   const script = new Script().offered([], { ...spec, needs: { ...spec.needs, python: '', features: ['other-ray'] } })
   script.candidates(['p1'])
   script.receive('p1', bidOf({ name: 'p1' }))
@@ -83,10 +83,10 @@ test("a job takes an older provider's Ray without a warning about its Python", (
 })
 
 test('a job asks for no less if providers are busy, nor does one of 0.3.0 that could do without its packages', (t) => {
-  const old = { ...wishing(), otherwise: [{ needs: needsOf({}) }] }
+  const old = { ...preferringPython(), otherwise: [{ needs: needsOf({}) }] }
   const busy = { ...refusal(RefusalCode.busy), final: false }
   for (const [spec, answer] of [
-    [wishing(), busy],
+    [preferringPython(), busy],
     [old, busy],
     [old, refusal(RefusalCode.environment)]
   ] as const) {
@@ -144,7 +144,7 @@ test('a job stops waiting for a provider that reports its failure only after it 
 })
 
 test('a job that has started keeps its packages', (t) => {
-  const script = new Script().running(['p1'], wishing())
+  const script = new Script().running(['p1'], preferringPython())
   script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.runtimeFailed }))
   script.pass(600_000)
   t.is(script.event('job:relaxed'), undefined)
@@ -153,7 +153,7 @@ test('a job that has started keeps its packages', (t) => {
 
 test('a job takes its wheels if no provider installs conda environments', (t) => {
   const conda = { nodes: 1, features: ['conda'] }
-  const otherwise = [{ needs: needsOf(conda) }, ...(wishing().otherwise ?? [])]
+  const otherwise = [{ needs: needsOf(conda) }, ...(preferringPython().otherwise ?? [])]
   const job = new Script().offered([], specOf({ otherwise }, { ...conda, python: '3.11' }))
   for (let step = 0; step < 10_000 && job.event('job:relaxed') === undefined; step++) job.pass(10)
   t.like(job.event('job:relaxed'), { conda: false })
@@ -186,7 +186,7 @@ test('the reason for wheels is the failed installation, not that its provider is
 })
 
 test('a job keeps its own Ray while its only provider is silent', (t) => {
-  const spec = { ...wishing(), waitMs: 600_000 }
+  const spec = { ...preferringPython(), waitMs: 600_000 }
   const script = new Script().offered([], { ...spec, needs: { ...spec.needs, features: ['other-ray'] } })
   for (let second = 0; second < 120; second++) {
     if (script.job().state === 'offered') script.candidates(['p1'])

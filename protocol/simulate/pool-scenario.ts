@@ -16,7 +16,7 @@ import {
   unitOf
 } from './scenario.ts'
 
-export interface JobWish {
+export interface JobRequest {
   atMs: number
   runMs: number
   /** @default anna */
@@ -36,12 +36,12 @@ export function poolNode(self: PeerId, pool: PoolPolicy, cluster: ClusterPlan): 
 }
 
 /** Adds the requesters. Jobs do not queue unless their `spec` says so. */
-export function scenarioWith(seed: number, hash: Hash, providers: NodePlan[], wishes: JobWish[]): Scenario {
-  const jobs = wishes.map(({ atMs, runMs, requester = 'anna', stopAtMs, ...wish }, at): JobPlan => {
+export function scenarioWith(seed: number, hash: Hash, providers: NodePlan[], requests: JobRequest[]): Scenario {
+  const jobs = requests.map(({ atMs, runMs, requester = 'anna', stopAtMs, ...request }, at): JobPlan => {
     const plain = gangSpec(1, [String(runMs), '0'])
-    const needs = { ...plain.needs, isolation: 'any', termMs: DEFAULT_TERM_MS, ...wish.needs }
+    const needs = { ...plain.needs, isolation: 'any', termMs: DEFAULT_TERM_MS, ...request.needs }
     const trace = `pool ${at}`
-    const spec = { ...plain, waitMs: 0, ...wish.spec, needs }
+    const spec = { ...plain, waitMs: 0, ...request.spec, needs }
     return { atMs, requester, trace, job: jobIdOf(hash, requester, trace), spec, stopAtMs }
   })
   const requesters = [...new Set(jobs.map(({ requester }) => requester))].map((self) => providerNode(self, false))

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { createRng } from '../rng.ts'
 import { hash, ONE_SEED, runSeed, SEEDS } from './_seeds.ts'
-import { type JobWish, poolNode, providerNode, scenarioWith } from './pool-scenario.ts'
+import { type JobRequest, poolNode, providerNode, scenarioWith } from './pool-scenario.ts'
 import { simulate } from './run.ts'
 import type { ClusterPlan, FaultPlan, NodePlan } from './scenario.ts'
 
@@ -14,8 +14,8 @@ function pool(cluster: Partial<ClusterPlan> = {}, self = 'pool') {
   return poolNode(self, POLICY, { queueMs: START_MS / 2, bootMs: START_MS / 2, ...cluster })
 }
 
-function run(t: ExecutionContext, nodes: NodePlan[], wishes: JobWish[], faults: FaultPlan[] = []) {
-  const scenario = { ...scenarioWith(5, hash, nodes, wishes), faults }
+function run(t: ExecutionContext, nodes: NodePlan[], requests: JobRequest[], faults: FaultPlan[] = []) {
+  const scenario = { ...scenarioWith(5, hash, nodes, requests), faults }
   const { problems, log, outcomes, clusters } = simulate(5, { hash, faulty: true, keepLog: true, scenario })
   t.deepEqual(problems, [])
   const events = (name: string) => log.filter(({ event }) => event === name)
@@ -35,8 +35,8 @@ test('a pool at zero starts what a job needs, keeps it for the idle time, and re
 
 test('nothing starts for a job that others take, a dry run, a job that cannot fit, or a requester of 0.3.0', (t) => {
   t.like(run(t, [pool(), providerNode('p')], [JOB]), { starts: 0, causes: ['succeeded'] })
-  for (const wish of [{ spec: { dryRun: true } }, { needs: { nodes: 4 } }, { needs: { cpus: 64 } }])
-    t.like(run(t, [pool()], [{ ...JOB, ...wish }]), { starts: 0, causes: ['no-provider'] })
+  for (const request of [{ spec: { dryRun: true } }, { needs: { nodes: 4 } }, { needs: { cpus: 64 } }])
+    t.like(run(t, [pool()], [{ ...JOB, ...request }]), { starts: 0, causes: ['no-provider'] })
   const older = run(t, [pool()], [{ ...JOB, needs: { isolation: undefined as never } }])
   t.is(older.starts, 0)
   t.regex(String(older.events('job:refused')[0]?.['have']), /swarm update/)
@@ -124,8 +124,8 @@ test('a requester who uses the pool is not delayed for a surplus job that it can
 })
 
 test('many requesters cannot make a pool exceed its limit', (t) => {
-  const wishes = Array.from({ length: 12 }, (_, at) => ({ ...JOB, requester: `r${at}`, spec: { waitMs: HOUR_MS } }))
-  t.like(run(t, [pool()], wishes), { starts: 3, peak: 3, causes: Array(12).fill('succeeded') })
+  const requests = Array.from({ length: 12 }, (_, at) => ({ ...JOB, requester: `r${at}`, spec: { waitMs: HOUR_MS } }))
+  t.like(run(t, [pool()], requests), { starts: 3, peak: 3, causes: Array(12).fill('succeeded') })
 })
 
 test('after a crash at any time, a pool finds its providers and releases them', (t) => {
@@ -150,7 +150,7 @@ test('under random faults, a pool keeps its limit, stops no work and leaks nothi
     const some = <T>(most: number, draw: () => T) => Array.from({ length: rng.below(most + 1) }, draw)
     const when = () => ({ atMs: rng.below(120_000), forMs: rng.below(60_000) })
     const outages = some(2, () => ({ ...when(), kind: (['away', 'quota', 'full'] as const)[rng.below(3)]! }))
-    const wishes = some(5, () => ({
+    const requests = some(5, () => ({
       atMs: when().atMs,
       runMs: rng.below(40_000),
       requester: `r${rng.below(2)}`,
@@ -158,7 +158,7 @@ test('under random faults, a pool keeps its limit, stops no work and leaks nothi
       spec: { waitMs: rng.below(2) * 600_000 }
     }))
     const nodes = [pool({ outages, evictionsAtMs: some(2, () => when().atMs) }), ...some(1, () => providerNode('p'))]
-    const scenario = scenarioWith(seed, hash, nodes, [JOB, ...wishes])
+    const scenario = scenarioWith(seed, hash, nodes, [JOB, ...requests])
     const faults = some(4, (): FaultPlan => {
       const { atMs, forMs } = when()
       return { type: 'crash', peer: rng.below(3) > 0 ? 'pool' : 'anna', atMs, downMs: forMs }

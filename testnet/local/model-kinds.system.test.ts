@@ -82,8 +82,8 @@ withHub(`${NEEDS}${away} models speak, hear and compare texts, each served by it
   const [voice = '', whisper = '', texts = ''] = models
   const json = (body: object): string[] => ['-H', 'content-type: application/json', '-d', JSON.stringify(body)]
   const spoken = join(folder, 'spoken.mp3')
-  const wish = json({ model: basename(voice), input: SENTENCE, voice: 'alloy' })
-  await ask(t, voice, '/audio/speech', ...wish, '-o', spoken)
+  const speechRequest = json({ model: basename(voice), input: SENTENCE, voice: 'alloy' })
+  await ask(t, voice, '/audio/speech', ...speechRequest, '-o', spoken)
   const form = ['-F', `model=${basename(whisper)}`, '-F', `file=@${spoken}`]
   const { text } = JSON.parse(await ask(t, whisper, '/audio/transcriptions', ...form)) as { text: string }
   // The voice adds random noise, so Whisper mishears a word or two in about one of ten runs.

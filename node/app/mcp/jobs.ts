@@ -99,7 +99,7 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const exposure = await findExposure(client, [{ job: read, variables: Object.keys(read.env) }])
   const units = paidUnits(read.needs)
   const isElastic = fields.minNodes !== undefined
-  const plan = { kind: 'job', isElastic, units, forMs, wishMicro: microOf(asked.max_cost) } as const
+  const plan = { kind: 'job', isElastic, units, forMs, requestedMicro: microOf(asked.max_cost) } as const
   let most = 0
   const { name: job, archive } = await spending.spend(plan, async ({ priceMicro }) => {
     most = priceMicro

@@ -48,7 +48,7 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   await findExposure(client, [{ job: read.job, variables: [] }])
   const units = paidUnits(read.job.needs)
   const forMs = minutes * 60_000
-  const plan = { kind: 'service', units, forMs, wishMicro: microOf(maxCost) } as const
+  const plan = { kind: 'service', units, forMs, requestedMicro: microOf(maxCost) } as const
   await spending.spend(plan, async ({ perHourMicro }) => {
     const job = { ...read.job, needs: { ...read.job.needs, ...given({ limitUnit: spending.currency }) } }
     const body = { ...read, job, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }

@@ -19,9 +19,9 @@ function household(t: ExecutionContext, limitMicro: number) {
       currency,
       costOf: async ({ name, mostMicro }) => costs.get(name) ?? { micro: mostMicro, isOver: false }
     })
-  const spend = async (name: string, wishMicro?: number, at = open()) => {
+  const spend = async (name: string, requestedMicro?: number, at = open()) => {
     let price = 0
-    const plan = { kind: 'job', units: 2, forMs: HOUR_MS, wishMicro } as const
+    const plan = { kind: 'job', units: 2, forMs: HOUR_MS, requestedMicro } as const
     await at.spend(plan, async ({ priceMicro }) => {
       price = priceMicro
       return { name }

@@ -70,22 +70,22 @@ export class Spending {
   /**
    * Reserves an amount for a job or a service, and starts it with the highest price of a GPU hour that it allows. If it is not
    * started, the amount is free again.
-   * @param wishMicro default: half of what is left, so that another one can start beside it
+   * @param requestedMicro default: half of what is left, so that another one can start beside it
    * @param start resolves with its id or name
-   * @throws CliError if nothing is left, or less than `wishMicro`
+   * @throws CliError if nothing is left, or less than `requestedMicro`
    */
   async spend<T extends { name: string }>(
-    plan: Pick<Expense, 'kind' | 'isElastic'> & { units: number; forMs: number; wishMicro?: number | undefined },
+    plan: Pick<Expense, 'kind' | 'isElastic'> & { units: number; forMs: number; requestedMicro?: number | undefined },
     start: (limit: { priceMicro: number; perHourMicro: number }) => Promise<T>
   ): Promise<T> {
-    const { kind, units, forMs, wishMicro, isElastic } = plan
+    const { kind, units, forMs, requestedMicro, isElastic } = plan
     const unitHours = (units * (forMs + END_MS)) / HOUR_MS
     const id = randomUUID()
     const priceMicro = await this.#change((expenses) => {
       const left = this.#left(expenses)
-      const wish = wishMicro ?? Math.floor(left / 2)
-      if (wish > left) throw this.#tooMuch(wish, left)
-      const price = Math.max(LEAST_PRICE_MICRO, Math.floor(wish / unitHours))
+      const requested = requestedMicro ?? Math.floor(left / 2)
+      if (requested > left) throw this.#tooMuch(requested, left)
+      const price = Math.max(LEAST_PRICE_MICRO, Math.floor(requested / unitHours))
       const startedAt = Date.now()
       const made = { id, kind, name: '', startedAt, endsAt: startedAt + forMs, mostMicro: Math.ceil(price * unitHours) }
       return { expenses: [...expenses, { ...made, isElastic, currency: this.currency }], result: price }
@@ -111,8 +111,8 @@ export class Spending {
     )
   }
 
-  #tooMuch(wishMicro: number, leftMicro: number): CliError {
-    const message = `${formatAmount(wishMicro, this.currency)} exceed the ${priceText(leftMicro, this.currency)} left of the agents' 24-hour budget of ${priceText(this.limitMicro, this.currency)}`
+  #tooMuch(requestedMicro: number, leftMicro: number): CliError {
+    const message = `${formatAmount(requestedMicro, this.currency)} exceed the ${priceText(leftMicro, this.currency)} left of the agents' 24-hour budget of ${priceText(this.limitMicro, this.currency)}`
     const hint =
       'request less, stop what is no longer needed, or ask the user to start `swarm mcp` with a higher --max-cost'
     return new CliError(ExitCode.usage, 'ERR_AGENT_LIMIT', message, hint)

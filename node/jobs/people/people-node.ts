@@ -135,9 +135,9 @@ export class PeopleNode {
       ATTESTED,
       ...[...friends, ...bans, ...invitations].map(({ name }) => nameKey(name))
     ])
-    const wish = FRIEND_NAME.test(called) ? called : 'friend'
+    const requested = FRIEND_NAME.test(called) ? called : 'friend'
     for (let number = 2; ; number++) {
-      const name = taken.has(nameKey(wish)) ? `${wish.slice(0, MAX_NAME_CHARS - 5)}-${number}` : wish
+      const name = taken.has(nameKey(requested)) ? `${requested.slice(0, MAX_NAME_CHARS - 5)}-${number}` : requested
       if (!taken.has(nameKey(name))) return name
     }
   }

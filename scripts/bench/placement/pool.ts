@@ -1,6 +1,6 @@
 /** A simulated day of bursty demand: how much GPU time a pool holds unused, beside a fixed pool with the same waiting time. */
 import { createHash } from 'node:crypto'
-import { type JobWish, poolNode, providerNode, scenarioWith } from '../../../protocol/simulate/pool-scenario.ts'
+import { type JobRequest, poolNode, providerNode, scenarioWith } from '../../../protocol/simulate/pool-scenario.ts'
 import { simulate } from '../../../protocol/simulate/run.ts'
 import type { NodePlan } from '../../../protocol/simulate/scenario.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
@@ -20,25 +20,25 @@ const SEEDS = [1, 2, 3]
 const hash = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
 
 /** On average once an hour, one of four people submits 1 to 8 jobs. One job in five has two nodes. */
-function burstyDay(seed: number, meanRunMs: number): JobWish[] {
+function burstyDay(seed: number, meanRunMs: number): JobRequest[] {
   const random = new Stream(seed, Purpose.workload)
   const draw = (meanMs: number): number => Math.ceil(meanMs * random.exponential())
-  const wishes: JobWish[] = []
+  const requests: JobRequest[] = []
   for (let atMs = draw(HOUR_MS); atMs < LAST_SUBMISSION_MS; atMs += draw(HOUR_MS)) {
     const burst = { atMs, requester: `r${random.below(4)}`, spec: { waitMs: DAY_MS } }
     for (let left = 1 + random.below(8); left > 0; left--)
-      wishes.push({ ...burst, runMs: draw(meanRunMs), needs: { nodes: random.below(5) === 0 ? 2 : 1 } })
+      requests.push({ ...burst, runMs: draw(meanRunMs), needs: { nodes: random.below(5) === 0 ? 2 : 1 } })
   }
-  return wishes
+  return requests
 }
 
 /** Only a program's own run time counts as used. */
-function measure(seed: number, providers: NodePlan[], wishes: JobWish[]): { unusedPct: number; waitS: number } {
-  const scenario = { ...scenarioWith(seed, hash, providers, wishes), healAtMs: DAY_MS - HOUR_MS / 2 }
+function measure(seed: number, providers: NodePlan[], requests: JobRequest[]): { unusedPct: number; waitS: number } {
+  const scenario = { ...scenarioWith(seed, hash, providers, requests), healAtMs: DAY_MS - HOUR_MS / 2 }
   const { problems, log, clusters } = simulate(seed, { hash, faulty: false, keepLog: true, scenario })
   if (problems.length > 0) throw new Error(`seed ${seed}: ${problems.join('; ')}`)
   const started = new Map(log.filter(({ event }) => event === 'job:started').map((line) => [line.job, line['at']]))
-  const usedMs = wishes.reduce((sum, { runMs, needs }) => sum + runMs * (needs?.nodes ?? 1), 0)
+  const usedMs = requests.reduce((sum, { runMs, needs }) => sum + runMs * (needs?.nodes ?? 1), 0)
   return {
     unusedPct: 100 * (1 - usedMs / (clusters[POOL.self]?.heldMs ?? providers.length * DAY_MS)),
     waitS: mean(scenario.jobs.map(({ job, atMs }) => Number(started.get(job)) - atMs)) / 1000
@@ -46,12 +46,12 @@ function measure(seed: number, providers: NodePlan[], wishes: JobWish[]): { unus
 }
 
 /** The unused share of the smallest fixed pool at which jobs wait no longer. */
-function fixedUnusedPct(seed: number, wishes: JobWish[], waitS: number): number {
+function fixedUnusedPct(seed: number, requests: JobRequest[], waitS: number): number {
   let [tooFew, enough, unusedPct] = [1, POLICY.max + 4, NaN]
   while (enough - tooFew > 1) {
     const length = Math.ceil((tooFew + enough) / 2)
     const providers = Array.from({ length }, (_, at) => providerNode(`p${at}`))
-    const fixed = measure(seed, providers, wishes)
+    const fixed = measure(seed, providers, requests)
     if (fixed.waitS > waitS) tooFew = length
     else [enough, unusedPct] = [length, fixed.unusedPct]
   }
@@ -68,10 +68,10 @@ export const bench: Bench = {
   async run(report) {
     const days = SEEDS.map((seed) => {
       report(`seed ${seed}`)
-      const wishes = burstyDay(seed, 20 * MINUTE_MS)
-      const pool = measure(seed, [POOL], wishes)
+      const requests = burstyDay(seed, 20 * MINUTE_MS)
+      const pool = measure(seed, [POOL], requests)
       const short = measure(seed, [POOL], burstyDay(seed, 5 * MINUTE_MS))
-      return { pool, short, fixedPct: fixedUnusedPct(seed, wishes, pool.waitS) }
+      return { pool, short, fixedPct: fixedUnusedPct(seed, requests, pool.waitS) }
     })
     return {
       pool_unused_pct: days.map(({ pool }) => pool.unusedPct),

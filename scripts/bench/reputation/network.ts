@@ -31,8 +31,8 @@ const LOAD = 0.7
 /** The reference GPU, so that an hour is an hour. */
 const GPU = { model: 'V100', vramMib: 16_384, units: 1, microPerGpuHour: 0 }
 
-/** What a person wants to be done. It becomes another job each time that all machines were busy for half an hour. */
-interface Wish {
+/** Work that a user wants done. It is submitted as a new job whenever all machines were busy for half an hour. */
+interface WorkRequest {
   node: number
   kind: Kind
   askedAt: number
@@ -52,8 +52,8 @@ class Network {
   readonly #endMs: number
   readonly #countsFrom: number
   /** By the id of the job that stands for it now. */
-  readonly #wishes = new Map<string, Wish>()
-  #open: Wish[] = []
+  readonly #requests = new Map<string, WorkRequest>()
+  #open: WorkRequest[] = []
   #jobs = 0
   readonly #waits: number[] = []
   readonly #taken: Record<Kind, number> = { giver: 0, rider: 0, fake: 0, newcomer: 0 }
@@ -89,12 +89,12 @@ class Network {
       this.#run.advance(at)
       for (const [node, kind] of this.#kinds.entries())
         while ((next[node] as number) <= at) {
-          for (let count = kind === 'giver' ? batch : 1; count > 0; count--) this.#wish(node, at)
+          for (let count = kind === 'giver' ? batch : 1; count > 0; count--) this.#addRequest(node, at)
           next[node] = kind === 'giver' ? (next[node] as number) + everyMs * this.#random.exponential() : Infinity
         }
       const open = this.#open
       this.#open = []
-      for (const wish of open) this.#submit(wish)
+      for (const request of open) this.#submit(request)
       if (at % HOUR_MS === 0) this.#options.onHour?.(at / HOUR_MS)
     }
     const { violations } = this.#run.finish()
@@ -116,38 +116,38 @@ class Network {
     return this.#countsFrom + ((node - first) * this.#endMs) / 2 / count
   }
 
-  #wish(node: number, askedAt: number): void {
+  #addRequest(node: number, askedAt: number): void {
     const { meanRunMs, mostRunMs } = SMALL_WORLD
     const durationMs = Math.ceil(Math.min(mostRunMs, meanRunMs * this.#random.exponential()))
     this.#open.push({ node, kind: this.#kinds[node] as Kind, askedAt, durationMs })
   }
 
-  #submit(wish: Wish): void {
-    const { node, durationMs } = wish
-    this.#wishes.set(named(this.#part.peerId(node), this.#jobs++).job, wish)
+  #submit(request: WorkRequest): void {
+    const { node, durationMs } = request
+    this.#requests.set(named(this.#part.peerId(node), this.#jobs++).job, request)
     this.#part.request({ kind: 'job', node, nodes: 1, durationMs })
   }
 
   #started(job: string): void {
-    const wish = this.#wishes.get(job)
-    if (wish === undefined) return
-    this.#wishes.delete(job)
-    const { kind, node, askedAt, durationMs } = wish
+    const request = this.#requests.get(job)
+    if (request === undefined) return
+    this.#requests.delete(job)
+    const { kind, node, askedAt, durationMs } = request
     const now = this.#run.nowMs
     if (now > this.#countsFrom) {
       this.#taken[kind] += durationMs
       if (kind === 'giver') this.#waits.push(now - askedAt)
       if (kind === 'newcomer') this.#served++
     }
-    if (kind === 'fake' || kind === 'rider') this.#wish(node, now)
+    if (kind === 'fake' || kind === 'rider') this.#addRequest(node, now)
   }
 
   /** It ended before it could start. */
   #ended(job: string): void {
-    const wish = this.#wishes.get(job)
-    if (wish === undefined) return
-    this.#wishes.delete(job)
-    this.#open.push(wish)
+    const request = this.#requests.get(job)
+    if (request === undefined) return
+    this.#requests.delete(job)
+    this.#open.push(request)
   }
 }
 

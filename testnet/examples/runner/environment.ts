@@ -12,7 +12,7 @@ import { packagesId } from '../../../node/lease/environment/layer-names.ts'
 import { digestOfText } from '../../../node/lease/environment/layers/layers.ts'
 import { findProject } from '../../../node/lease/environment/project/packages.ts'
 import { markedRayless } from '../../../node/lease/environment/packages/ray/ray-use.ts'
-import { withWish } from '../../../node/lease/environment/packages/wish-format.ts'
+import { withOptionalRequirements } from '../../../node/lease/environment/packages/optional-requirements.ts'
 import { openEnvironments } from '../../../node/jobs/running/host/environments.ts'
 import { probeHost } from '../../../node/jobs/running/host/host.ts'
 
@@ -56,7 +56,7 @@ export async function buildFoundEnvironment(
 ): Promise<string> {
   const { packages } = await findProject(folder, command)
   if (packages === undefined) return ''
-  return await build([await textFor(withWish('', packages.text), folder, command)], onProgress, signal)
+  return await build([await textFor(withOptionalRequirements('', packages.text), folder, command)], onProgress, signal)
 }
 
 /** @param texts the first is resolved, and the others get its lock */

@@ -6,7 +6,10 @@ import { asCaller, requestEnv } from '../../../core/caller-env.ts'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 import { requirements } from '../../../jobs/fields/kinds.ts'
 import { declaredRay, withRayVersion } from '../../../lease/environment/packages/ray/declared-ray.ts'
-import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
+import {
+  optionalRequirementsIn,
+  withOptionalRequirements
+} from '../../../lease/environment/packages/optional-requirements.ts'
 import { linesIn, projectFolder, writeFiles } from '../../../lease/environment/project/_project.ts'
 import {
   type Installed,
@@ -42,7 +45,7 @@ function desk(t: ExecutionContext, installed: Installed[], files: Record<string,
       job,
       lines,
       pins: lines.map((line) => line.replace(/ --hash.*/, '')).sort(),
-      terms: wishIn(withWish('', project.packages?.text ?? '')),
+      terms: optionalRequirementsIn(withOptionalRequirements('', project.packages?.text ?? '')),
       said: packageLines(project).join('\n')
     }
   }

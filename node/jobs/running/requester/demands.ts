@@ -24,7 +24,10 @@ import { parseRequirements, pinnedRay } from '../../../lease/environment/package
 import { RAY_VERSION } from '../../../lease/environment/versions.ts'
 import { parseVolumes } from '../../../lease/volumes/spec.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
-import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
+import {
+  optionalRequirementsIn,
+  withOptionalRequirements
+} from '../../../lease/environment/packages/optional-requirements.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import type { PinnedPackages } from '../../../files/images/own-images.ts'
@@ -81,7 +84,7 @@ export async function packCandidates(
     )
   const named = requirementsText ?? ''
   const { text = '', python, otherPythons = [], raylessImports } = packages ?? {}
-  const all = text === '' ? named : withWish(named, takeSendLines(text).text)
+  const all = text === '' ? named : withOptionalRequirements(named, takeSendLines(text).text)
   const marked = raylessImports === undefined || needs.ray !== '' ? all : markedRayless(all, raylessImports)
   const packed = await packRequirements(
     withRayVersion(marked, needs.ray),
@@ -106,7 +109,7 @@ async function packRequirements(
 ): Promise<PackedRequirements | undefined> {
   const { text, indexes } = takeIndexes(given)
   const requirements = parseRequirements(text)
-  const { ray, supplied, needsBuilds = false } = wishIn(text) ?? {}
+  const { ray, supplied, needsBuilds = false } = optionalRequirementsIn(text) ?? {}
   const hasOtherRay = wantsOtherRay(text, rayFlag)
   const hasLines = requirements.some(({ isConstraint }) => isConstraint !== true)
   // The job's Ray stands only in comments.

@@ -53,7 +53,7 @@ export interface KnownLock {
   resolved: boolean
   /** The architectures for which it has wheels besides this host's own. */
   architectures?: readonly string[]
-  /** How it differs from the file, where that only has wishes, for people. */
+  /** How the lock differs from the optional requirements, as text for the user. */
   changes?: readonly string[]
   /** The source packages of an exact lock, as `splitLock` gives them. */
   builds?: readonly string[]

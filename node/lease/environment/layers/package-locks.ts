@@ -22,7 +22,7 @@ import { unlessSilent } from '../packages/silent-index.ts'
 import { joinLock, type Resolution, type SourceBuilder, splitLock } from '../packages/source-builder.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import type { EmitStep, StepTimer } from '../step-timer.ts'
-import { projectDigest, wishIn } from '../packages/wish-format.ts'
+import { projectDigest, optionalRequirementsIn } from '../packages/optional-requirements.ts'
 
 const FRESH_MS = 24 * 3_600_000
 /** How many requirements files are remembered. */
@@ -103,7 +103,7 @@ export class PackageLocks {
   ): Promise<Resolution> {
     // uv builds for this host alone, so mixed architectures keep to wheels where they can.
     const isMixed = othersOf(file.architectures ?? []).length > 0
-    const supplied = wishIn(file.text)?.supplied
+    const supplied = optionalRequirementsIn(file.text)?.supplied
     if (supplied === undefined || (isMixed && !supplied.some(({ isNeeded }) => isNeeded))) {
       try {
         const exact = isMixed ? undefined : await this.#findExact(file, emit, signal)
@@ -124,16 +124,16 @@ export class PackageLocks {
     builder: SourceBuilder,
     signal: AbortSignal
   ): Promise<Resolution> {
-    const asked = wishIn(text)
+    const asked = optionalRequirementsIn(text)
     const { supplied = [], absent = [], uploaded = [] } = asked ?? {}
     const isOther = (name: string): boolean => !supplied.some((each) => each.name === name)
-    const wish = asked && { ...asked, absent: absent.filter(isOther), uploaded: uploaded.filter(isOther) }
+    const optional = asked && { ...asked, absent: absent.filter(isOther), uploaded: uploaded.filter(isOther) }
     const requirements = parseRequirements(text).filter((each) => isOther(each.name) || each.text !== `${each.name}<0`)
     const host = withIndexes(this.#options, indexes, this.#options.indexes ?? [])
     const folder = join(this.#options.index.dir, `.building-${process.pid}-${randomUUID()}`)
     let changes: string[] = []
     const run = {
-      ...{ folder, signal, wish, builder, mirrors: this.#mirrors(indexes), onProgress: () => {} },
+      ...{ folder, signal, optional, builder, mirrors: this.#mirrors(indexes), onProgress: () => {} },
       ...rayOptions({ digest, text }),
       onChanged: (found: string[]) => void (changes = found)
     }
@@ -175,8 +175,8 @@ export class PackageLocks {
 
   /** The lock that a file is by itself, which every member can read from it. @throws LayerError requirements */
   pinned({ digest, text }: Pick<RequirementsFile, 'digest' | 'text'>): string | undefined {
-    // Not all of a wish may be had, and a file seldom lists all that a cluster of its Ray needs.
-    if (wishIn(text) !== undefined || readPackagesId(digest).ray === 'other') return undefined
+    // Optional requirements may be unavailable, and a file seldom lists all that a cluster of its Ray needs.
+    if (optionalRequirementsIn(text) !== undefined || readPackagesId(digest).ray === 'other') return undefined
     const lock = pinnedLock(parseRequirements(text))
     return lock === undefined ? undefined : formatLock(lock)
   }
@@ -271,7 +271,7 @@ export class PackageLocks {
       folder,
       onProgress,
       architectures: others,
-      wish: wishIn(asked),
+      optional: optionalRequirementsIn(asked),
       mirrors: this.#mirrors(indexes),
       onChanged,
       ...rayOptions({ digest, text: asked })

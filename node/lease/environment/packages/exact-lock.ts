@@ -9,12 +9,12 @@ import { raylessImports } from './ray/ray-use.ts'
 import { type LockEntry, parseRequirements, type Requirement } from './requirements.ts'
 import { uvFlags, whyNoUv } from './uv.ts'
 import { listWithoutWheels, UNBUILT } from './uv-resolve.ts'
-import { wishIn } from './wish-format.ts'
+import { optionalRequirementsIn } from './optional-requirements.ts'
 
 /** False if Ray, added or supplied packages, or imports that the lock lacks have a say in the versions. */
 export function isExactLock(text: string, ray: ClusterRay): boolean {
-  const wish = wishIn(text)
-  if (wish?.isExact !== true || wish.added !== undefined || wish.supplied !== undefined) return false
+  const optional = optionalRequirementsIn(text)
+  if (optional?.isExact !== true || optional.added !== undefined || optional.supplied !== undefined) return false
   if (ray === 'none') return declaredRay(text, false) === undefined
   return ray === 'managed' && raylessImports(text)?.length === 0
 }
@@ -28,7 +28,7 @@ export async function withoutWheels(
   text: string,
   { folder: parent, signal }: Pick<PipRun, 'folder' | 'signal'>
 ): Promise<LockEntry[]> {
-  const sdists = wishIn(text)?.sdists ?? []
+  const sdists = optionalRequirementsIn(text)?.sdists ?? []
   const lines = parseRequirements(text).filter(
     ({ name, version, hashes, isConstraint }) =>
       !isConstraint && version !== '' && hashes.length === 0 && sdists.some((each) => each.name === name)

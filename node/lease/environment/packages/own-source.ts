@@ -2,7 +2,7 @@
 import { stringify } from 'smol-toml'
 import type { Requirement } from './requirements.ts'
 import { PUBLIC_INDEX, uvFlags } from './uv.ts'
-import { indexId, type Source } from './wish-format.ts'
+import { indexId, type Source } from './optional-requirements.ts'
 
 /** The project through which uv learns the index of a package. Its errors name it. */
 export const PINNING_PROJECT = 'swarm-sources'

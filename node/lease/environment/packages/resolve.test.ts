@@ -12,7 +12,7 @@ import type { PipHost } from './pip.ts'
 import { parseRequirements } from './requirements.ts'
 import { resolve } from './resolve.ts'
 import type { SourceBuilder } from './source-builder.ts'
-import { termsLine, wishIn, withWish } from './wish-format.ts'
+import { termsLine, optionalRequirementsIn, withOptionalRequirements } from './optional-requirements.ts'
 
 const [OWN, OTHER] = ['a', 'b'].map((digit) => digit.repeat(64)) as [string, string]
 
@@ -87,9 +87,9 @@ test("the project's Ray yields only if it is what cannot be installed, and a req
     }
     const path = projectFolder(t, { 'bin/uv': '' })
     const host = { environment: { ...environment, path }, settings: async () => ({ env: {} }) } as unknown as PipHost
-    const text = withWish('', `${termsLine({ needed: ['ray'] })}\n${lines}\n${comment}`)
+    const text = withOptionalRequirements('', `${termsLine({ needed: ['ray'] })}\n${lines}\n${comment}`)
     const builder = { compile, splitProject: async () => undefined } as unknown as SourceBuilder
-    const run = { folder: '', signal: never, onProgress: () => {}, builder, wish: wishIn(text) }
+    const run = { folder: '', signal: never, onProgress: () => {}, builder, optional: optionalRequirementsIn(text) }
     const base = new Map([['ray', '2.60.0']])
     const lock = await resolve(host, parseRequirements(text), base, { ...run, declaredRay: declaredRay(text, true) })
     return lock.map(({ version }) => version)

@@ -21,8 +21,8 @@ import { checkReached, reasonOf, type UvEnd, uvFlags, whyNoUv, withUv } from './
 import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
 import type { SourceBuilder } from './source-builder.ts'
 import { ONLY_WHEELS, REPORT, rayConflict, resolveWheels, UNBUILT } from './uv-resolve.ts'
-import type { Wish } from './wish-format.ts'
-import { type FoundWish, resolveWish } from './wished.ts'
+import type { OptionalRequirements } from './optional-requirements.ts'
+import { type OptionalResolution, resolveOptional } from './resolve-optional.ts'
 
 /** Ends a change that building source packages would avoid. */
 export const NO_WHEEL = 'without a wheel'
@@ -49,7 +49,7 @@ interface Run extends Pick<PipRun, 'folder' | 'signal'>, RayOptions {
   /** Architectures besides this host's own for which the lock has to have wheels. */
   architectures?: readonly string[]
   /** The part of the requirements that was found in a project. Default: all are firm. */
-  wish?: Wish | undefined
+  optional?: OptionalRequirements | undefined
   /** The addresses that this host uses for the indexes that the job chooses. */
   mirrors?: ReadonlyMap<string, string>
   /** Told how the packages differ from those that were asked for. */
@@ -80,14 +80,16 @@ export async function resolve(
 ): Promise<LockEntry[]> {
   const { declaredRay: ray } = run
   if (ray === undefined) return await new Resolver(host, base, run).lock(given)
-  const wish = run.wish && ray.runsCluster ? forCluster(run.wish, base) : run.wish
-  return await new Resolver(host, base, { ...run, wish, withoutRay: true }).lock([...given, ...ray.required])
+  const optional = run.optional && ray.runsCluster ? forCluster(run.optional, base) : run.optional
+  return await new Resolver(host, base, { ...run, optional, withoutRay: true }).lock([...given, ...ray.required])
 }
 
 /** Even an exact lock may lack packages that a cluster needs. Where the base's Ray will do, it starts faster. */
-function forCluster(wish: Wish, base: Base): Wish {
-  const local = Object.entries(wish.preferred ?? {}).filter(([name, each]) => name !== 'ray' || isSupportedRay(each))
-  return { ...wish, isExact: false, preferred: Object.fromEntries([...base, ...local]) }
+function forCluster(optional: OptionalRequirements, base: Base): OptionalRequirements {
+  const local = Object.entries(optional.preferred ?? {}).filter(
+    ([name, each]) => name !== 'ray' || isSupportedRay(each)
+  )
+  return { ...optional, isExact: false, preferred: Object.fromEntries([...base, ...local]) }
 }
 
 class Resolver {
@@ -115,15 +117,15 @@ class Resolver {
   }
 
   async #lock(given: readonly Requirement[]): Promise<LockEntry[]> {
-    const wish = await this.#findWish(given)
-    const requirements = [...(wish?.requirements ?? given), ...this.#rayLines]
-    const own = wish?.lock ?? (await this.#findFirm(requirements))
+    const resolved = await this.#findOptional(given)
+    const requirements = [...(resolved?.requirements ?? given), ...this.#rayLines]
+    const own = resolved?.lock ?? (await this.#findFirm(requirements))
     const problem = hashProblem(requirements, own)
     if (problem !== undefined) throw problem
     const unbuilt = [...this.#unbuilt].map(
       ([name, version]) => `${name} ${version} is not used, as a release ${NO_WHEEL}`
     )
-    this.#run.onChanged?.([...(wish?.changes ?? []), ...unbuilt])
+    this.#run.onChanged?.([...(resolved?.changes ?? []), ...unbuilt])
     if (requirements.every(({ isConstraint }) => isConstraint === true)) return own
     const all = this.#run.architectures?.length ? await this.#forAll(requirements, own) : own
     return all.map((entry) => withListedFiles(entry, requirements))
@@ -144,9 +146,9 @@ class Resolver {
   }
 
   /** Undefined for firm requirements, and for hosts without uv, where pip takes or refuses them all. */
-  async #findWish(requirements: readonly Requirement[]): Promise<FoundWish | undefined> {
-    const { wish, mirrors, builder } = this.#run
-    if (wish === undefined || whyNoUv(this.#host.environment) !== undefined) return undefined
+  async #findOptional(requirements: readonly Requirement[]): Promise<OptionalResolution | undefined> {
+    const { optional, mirrors, builder } = this.#run
+    if (optional === undefined || whyNoUv(this.#host.environment) !== undefined) return undefined
     const { env } = await this.#host.settings()
     const ask = async (some: readonly PinnedRequirement[]): Promise<UvEnd<LockEntry[]>> => {
       const end = await this.#compileWithRayLines(some, uvFlags(env))
@@ -158,7 +160,7 @@ class Resolver {
       await this.#compileOnce(some, { flags: uvFlags(env), pins: '', withoutRay: true })
     const findSource = sourceFinder(env, mirrors)
     const host = { ask, askAlone, findSource, installed: this.#base, builds: builder !== undefined, builder }
-    const found = await resolveWish(host, requirements, wish)
+    const found = await resolveOptional(host, requirements, optional)
     return { ...found, lock: this.#beyondBase(found.lock, [...found.requirements, ...this.#rayLines]) }
   }
 
@@ -174,11 +176,11 @@ class Resolver {
 
   /** If the base's Ray runs the cluster, packages without a preferred version keep that of the base. */
   #filesFor(requirements: readonly PinnedRequirement[], pins: string, withoutRay: boolean): ReturnType<typeof uvFiles> {
-    const { wish } = this.#run
-    const files = uvFiles(requirements, this.#base, wish, pins)
-    if (withoutRay || wish === undefined || !('preferred.toml' in files)) return files
-    const preferred = { ...Object.fromEntries(this.#base), ...wish.preferred }
-    return uvFiles(requirements, this.#base, { ...wish, preferred }, pins)
+    const { optional } = this.#run
+    const files = uvFiles(requirements, this.#base, optional, pins)
+    if (withoutRay || optional === undefined || !('preferred.toml' in files)) return files
+    const preferred = { ...Object.fromEntries(this.#base), ...optional.preferred }
+    return uvFiles(requirements, this.#base, { ...optional, preferred }, pins)
   }
 
   /** @param pins versions to which uv has to keep */
@@ -201,10 +203,10 @@ class Resolver {
 
   /** Ray has a say only if the program or one of its packages needs it. */
   async #compile(requirements: readonly PinnedRequirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {
-    const { withoutRay = false, raylessImports, wish } = this.#run
+    const { withoutRay = false, raylessImports, optional } = this.#run
     const withRay = { flags, pins, withoutRay: false }
     if (!withoutRay && raylessImports === undefined) return await this.#compileOnce(requirements, withRay)
-    const alone = await this.#compileOnce(requirements, { flags, pins, withoutRay: true, isExact: wish?.isExact })
+    const alone = await this.#compileOnce(requirements, { flags, pins, withoutRay: true, isExact: optional?.isExact })
     if (withoutRay || 'output' in alone) return alone
     if (alone.result.some(({ name }) => name === 'ray')) return await this.#compileOnce(requirements, withRay)
     const undeclared = this.#undeclaredImports(alone.result)
@@ -223,7 +225,7 @@ class Resolver {
   }
 
   async #compileOnce(requirements: readonly PinnedRequirement[], query: Query): Promise<UvEnd<LockEntry[]>> {
-    const { builder, wish } = this.#run
+    const { builder, optional } = this.#run
     if (builder === undefined) return await this.#compileWheels(requirements, query)
     const chosen = await this.#choosePinned(requirements, query)
     if ('output' in chosen) return chosen
@@ -233,7 +235,7 @@ class Resolver {
     )
     const pins = `${limits.join('')}${query.pins}${pinsOf(chosen.result)}`
     const files = this.#filesFor(requirements, pins, query.withoutRay)
-    const isOwnLock = wish === undefined && pinnedLock(requirements) !== undefined
+    const isOwnLock = optional === undefined && pinnedLock(requirements) !== undefined
     const end = await builder.compile(files, query.withoutRay, isOwnLock || query.isExact ? ' --no-deps' : '')
     if ('output' in end) return end
     return { result: end.result.map((entry) => chosen.result.find(({ name }) => name === entry.name) ?? entry) }
@@ -256,10 +258,10 @@ class Resolver {
     requirements: readonly PinnedRequirement[],
     { flags, pins, withoutRay, isExact }: Query
   ): Promise<UvEnd<LockEntry[]>> {
-    const { folder: parent, signal, wish, mirrors } = this.#run
+    const { folder: parent, signal, optional, mirrors } = this.#run
     const { env, ...settings } = await this.#host.settings()
     const { constraints = [] } = settings
-    const local = await listLocalWheels(withoutExplicit(env, wish?.explicit, mirrors))
+    const local = await listLocalWheels(withoutExplicit(env, optional?.explicit, mirrors))
     const own = { ...settings, env: local.env }
     // A later run cannot write to the files of this one.
     const folder = await mkdtemp(join(parent, 'uv-'))

@@ -3,29 +3,29 @@ import { type Base, constraintsOf } from './base.ts'
 import type { PinnedRequirement } from './own-source.ts'
 import { preferencesOf } from './pylock.ts'
 import { type LockEntry, logicalLines, parseRequirements, type Requirement } from './requirements.ts'
-import { excluding, type Wish } from './wish-format.ts'
+import { excluding, type OptionalRequirements } from './optional-requirements.ts'
 
 /** @param pins further constraints */
 export function uvFiles(
   all: readonly PinnedRequirement[],
   base: Base,
-  wish: Wish | undefined,
+  optional: OptionalRequirements | undefined,
   pins: string
 ): Record<string, string> & { 'overrides.txt': string } {
   const requirements = all.filter(({ isPreference }) => isPreference !== true)
   const locked = all.flatMap(({ name, version, isPreference }) => (isPreference ? [[name, version] as const] : []))
-  const local = Object.entries(wish?.preferred ?? {}).filter(([name]) => !locked.some(([other]) => other === name))
+  const local = Object.entries(optional?.preferred ?? {}).filter(([name]) => !locked.some(([other]) => other === name))
   const preferred = [...locked, ...local]
   // An override also replaces the index of a line, and then only its hashes hold it to its source.
   const unproved = requirements.flatMap(({ name, index, hashes }) =>
     index !== undefined && hashes.length === 0 ? name : []
   )
   const forced = requirements.filter(({ isOverride }) => isOverride)
-  const ofProject = (wish?.overrides ?? [])
+  const ofProject = (optional?.overrides ?? [])
     .flatMap((line) => parseRequirements(line))
     .filter(({ name }) => !forced.some((each) => each.name === name))
   const overrides = [
-    ...(wish?.uploaded ?? []).map(excluding),
+    ...(optional?.uploaded ?? []).map(excluding),
     ...[...ofProject, ...forced].flatMap(({ name, text }) => (unproved.includes(name) ? [] : text))
   ]
   return {

@@ -4,13 +4,13 @@ import { pathToFileURL } from 'node:url'
 import * as z from 'zod'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { quoted } from './pip.ts'
-import { ANY_VERSION, type Dependency, metadataIn, metadataScript } from './wish/project-metadata.ts'
+import { ANY_VERSION, type Dependency, metadataIn, metadataScript } from './optional/project-metadata.ts'
 import { PYLOCK_TO_JSON, readFormat } from './pylock.ts'
 import { formatLock, type LockEntry, normalName } from './requirements.ts'
 import { SENT_FOLDER, type Supplied } from './supplied.ts'
 import { checkReached, UV, type UvEnd } from './uv.ts'
 import { resolveSources } from './uv-resolve.ts'
-import { excluding, type Terms } from './wish-format.ts'
+import { excluding, type Terms } from './optional-requirements.ts'
 
 export interface Resolution {
   /** As `splitLock` reads it. */

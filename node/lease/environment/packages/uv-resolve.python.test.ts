@@ -9,8 +9,8 @@ import { parsePylock } from './pylock.ts'
 import { parseRequirements } from './requirements.ts'
 import { uvFiles } from './resolver-files.ts'
 import { resolveSources, resolveWheels, UNBUILT } from './uv-resolve.ts'
-import { termsLine, wishIn, withWish } from './wish-format.ts'
-import { resolveWish, type WishHost } from './wished.ts'
+import { termsLine, optionalRequirementsIn, withOptionalRequirements } from './optional-requirements.ts'
+import { resolveOptional, type ResolverHost } from './resolve-optional.ts'
 
 const environment = await findEnvironment()
 const it = environment === undefined ? test.skip : test
@@ -29,7 +29,7 @@ async function resolve(t: ExecutionContext, lines: string, wheels = WHEELS) {
     links,
     wheels.map((each) => ({ ...each, sizeBytes: 0 }))
   )
-  const ask: WishHost['ask'] = async (some) => {
+  const ask: ResolverHost['ask'] = async (some) => {
     const cwd = projectFolder(t, uvFiles(some, BASE, undefined, ''))
     const script = resolveSources(` --no-config --no-cache --no-index -f ${links}`, false)
     const env = { BUILD: cwd, PATH: process.env['PATH'] }
@@ -42,11 +42,11 @@ async function resolve(t: ExecutionContext, lines: string, wheels = WHEELS) {
     })
     return end.failed ? { output: end.all } : { result: parsePylock(end.stdout) }
   }
-  const text = withWish('', `${termsLine({ needed: ['app', 'dep'] })}\n${lines}`)
-  return await resolveWish(
+  const text = withOptionalRequirements('', `${termsLine({ needed: ['app', 'dep'] })}\n${lines}`)
+  return await resolveOptional(
     { ask, askAlone: ask, findSource: () => undefined, installed: BASE },
     parseRequirements(text),
-    wishIn(text)!
+    optionalRequirementsIn(text)!
   )
 }
 

@@ -6,7 +6,7 @@ import { declaredRayLines } from '../packages/ray/declared-ray.ts'
 import { normalName } from '../packages/requirements.ts'
 import { sendLine } from '../packages/supplied.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
-import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
+import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/optional-requirements.ts'
 import { lockedPackage } from '../packages/locked.ts'
 import {
   constraintsAmong,

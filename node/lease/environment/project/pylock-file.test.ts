@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava'
 import { stringify } from 'smol-toml'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { PUBLIC_INDEX } from '../packages/uv.ts'
-import { wishIn, withWish } from '../packages/wish-format.ts'
+import { optionalRequirementsIn, withOptionalRequirements } from '../packages/optional-requirements.ts'
 import { linesIn, projectFolder } from './_project.ts'
 import { readNamedFiles } from './named-file.ts'
 import { findProject, type ProjectOptions } from './packages.ts'
@@ -47,8 +47,8 @@ test('a lock with the wheels of one Python asks for it, and one for another syst
 
 test('providers add no dependencies to a lock, unless the job has further requirements', async (t) => {
   const text = (await find(t, { packages: [row('ant')] })).packages?.text ?? ''
-  t.true(wishIn(withWish('', text))?.isExact)
-  t.false(wishIn(withWish('jupyterlab', text))?.isExact)
+  t.true(optionalRequirementsIn(withOptionalRequirements('', text))?.isExact)
+  t.false(optionalRequirementsIn(withOptionalRequirements('jupyterlab', text))?.isExact)
 })
 
 test('a named lock is needed as a whole, stands alone, and is refused by name if it is none', async (t) => {
@@ -66,7 +66,11 @@ test('a named lock is needed as a whole, stands alone, and is refused by name if
   const named = { from: 'pylock.gpu.toml', file: (await read('pylock.gpu.toml'))! }
   const { packages } = await findProject(dir, ['make'], { named, wantsPackages: false })
   t.is(packages?.python, '3.13')
-  t.like(wishIn(withWish('', packages?.text ?? '')), { needed: ['ant'], isLocked: true, isExact: true })
+  t.like(optionalRequirementsIn(withOptionalRequirements('', packages?.text ?? '')), {
+    needed: ['ant'],
+    isLocked: true,
+    isExact: true
+  })
   await t.throwsAsync(read('pylock.gpu.toml', 'more.txt'), { message: /cannot be combined .*--with/ })
   await t.throwsAsync(read('pylock.toml'), { message: /^pylock\.toml cannot be used: / })
   await t.throwsAsync(readRequirementsFile(join(dir, 'more.txt')), { message: /is a lock, not a requirements file/ })

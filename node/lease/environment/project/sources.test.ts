@@ -1,7 +1,12 @@
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { sourceFinder, withoutExplicit } from '../packages/own-source.ts'
-import { indexId, NO_FILE, wishIn, withWish } from '../packages/wish-format.ts'
+import {
+  indexId,
+  NO_FILE,
+  optionalRequirementsIn,
+  withOptionalRequirements
+} from '../packages/optional-requirements.ts'
 import { lockedPackage } from '../packages/locked.ts'
 import { linesIn, projectFolder } from './_project.ts'
 import { mergeFiles } from './merged-files.ts'
@@ -88,7 +93,10 @@ test('a fork of a package that providers have is not replaced by theirs if nothi
   await t.throwsAsync(find(`${git}/our-click.git`, 'import click'), { message: /NAME @ / })
   await t.throwsAsync(find(`ray\n${git}/click.git`, 'import ray'), { message: /NAME @ / })
   const named = await find(`requests\nurllib3 @ ${git}/urllib3.git`, 'import requests')
-  t.like(wishIn(withWish('', named.packages?.text ?? '')), { needed: ['requests'], absent: ['urllib3'] })
+  t.like(optionalRequirementsIn(withOptionalRequirements('', named.packages?.text ?? '')), {
+    needed: ['requests'],
+    absent: ['urllib3']
+  })
   t.is((await find(`numpy\n${git}/clip.git`, 'import numpy')).packages, undefined)
 })
 
@@ -96,7 +104,7 @@ test('providers learn of another version of Ray also if the program imports noth
   const find = async (line: string) =>
     (await findProject(projectFolder(t, { ...withTqdm(line), 'a.py': 'import ray' }), RUN)).packages
   const other = await find('ray[default]==2.40.0')
-  t.like(wishIn(withWish('', other?.text ?? '')), { ray: '==2.40.0' })
+  t.like(optionalRequirementsIn(withOptionalRequirements('', other?.text ?? '')), { ray: '==2.40.0' })
   t.is(await find(`ray==${lockedPackage('ray')?.version}`), undefined)
 })
 
@@ -105,7 +113,7 @@ test('the overrides and exclusions of uv.lock hold at providers', async (t) => {
 overrides = [{ name = "lab", specifier = "<2" }, { name = "idle" }, { name = "opencv-python", marker = "sys_platform == 'never'" }]\n`
   const overrides = async (files: Record<string, string>) => {
     const { packages } = await findProject(projectFolder(t, { ...files, 'a.py': 'import tqdm' }), RUN)
-    return wishIn(withWish('', packages?.text ?? ''))?.overrides
+    return optionalRequirementsIn(withOptionalRequirements('', packages?.text ?? ''))?.overrides
   }
   t.deepEqual(await overrides({ 'uv.lock': manifest + uvLock('registry = "https://pypi.org/simple"') }), [
     'lab==1',
@@ -122,7 +130,7 @@ test('the overrides of uv hold without a lock, and give dependencies their index
   const dir = projectFolder(t, { 'pyproject.toml': project('"tqdm>=2"', more), 'a.py': 'import tqdm' })
   const found = await findProject(dir, RUN)
   t.deepEqual(linesIn(found), [`lab --hash=sha256:${NO_FILE}`, 'tqdm==1.0'])
-  t.like(wishIn(withWish('', found.packages?.text ?? '')), {
+  t.like(optionalRequirementsIn(withOptionalRequirements('', found.packages?.text ?? '')), {
     overrides: ['tqdm==1.0', 'rich<13'],
     sources: [{ pinned: indexId(LAB) }]
   })
@@ -164,8 +172,8 @@ test('a package of a private index keeps its index, whose address providers do n
   for (const [files, expected] of cases) {
     const about = JSON.stringify(files)
     const { packages } = await findProject(projectFolder(t, { ...files, 'a.py': 'import lab' }), RUN)
-    const text = withWish('', packages?.text ?? '')
-    t.like(wishIn(text), { needed: ['lab'], sources: [expected] }, about)
+    const text = withOptionalRequirements('', packages?.text ?? '')
+    t.like(optionalRequirementsIn(text), { needed: ['lab'], sources: [expected] }, about)
     t.regex(text, new RegExp(`^lab\\S* --hash=sha256:${NO_FILE}$`, 'm'), about)
     t.notRegex(text, /example|secret/, about)
   }
@@ -183,7 +191,7 @@ test('a folder without settings of uv uses the indexes of the nearest folder abo
     for (const [files, expected] of cases) {
       const dir = projectFolder(t, { ...files, [name]: `[[${table}]]\nurl = "${LAB}"`, 'a/b/a.py': 'import lab' })
       const { packages } = await findProject(join(dir, 'a/b'), RUN)
-      const { sources = [] } = wishIn(withWish('', packages?.text ?? '')) ?? {}
+      const { sources = [] } = optionalRequirementsIn(withOptionalRequirements('', packages?.text ?? '')) ?? {}
       t.is(sources.length, expected.length, JSON.stringify([name, files]))
       if (expected.length > 0) t.like(sources, expected)
     }
@@ -233,7 +241,10 @@ test('a package that the program finds in the upload is used from there, whateve
   const dir = projectFolder(t, files)
   await t.throwsAsync(findProject(dir, RUN), { message: /needs lab / })
   const { packages, leftOut } = await findProject(dir, RUN, { pythonPath: 'libs/lab/src' })
-  t.deepEqual([wishIn(withWish('', packages?.text ?? ''))?.uploaded, leftOut], [['lab', 'study'], []])
+  t.deepEqual(
+    [optionalRequirementsIn(withOptionalRequirements('', packages?.text ?? ''))?.uploaded, leftOut],
+    [['lab', 'study'], []]
+  )
 })
 
 test('a package that providers have is not taken for the projectâ€™s own version or copy of it', async (t) => {
@@ -257,7 +268,8 @@ test('an explicit index of PyTorch serves its packages alone, through the ownerâ
   const dir = projectFolder(t, { 'pyproject.toml': project('"torch", "tqdm"', more), 'a.py': 'import torch' })
   const found = await findProject(dir, RUN)
   t.deepEqual(linesIn(found), ['torch', `--extra-index-url ${url}`, 'tqdm'])
-  const { sources = [], explicit } = wishIn(withWish('', found.packages?.text ?? '')) ?? {}
+  const { sources = [], explicit } =
+    optionalRequirementsIn(withOptionalRequirements('', found.packages?.text ?? '')) ?? {}
   const [pip, mirrors] = [{ PIP_EXTRA_INDEX_URL: mirror }, new Map([[url, mirror]])]
   t.deepEqual(sources.map(sourceFinder(pip, mirrors)), [{ index: mirror }])
   t.deepEqual(withoutExplicit(pip, explicit, mirrors), {})

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { takeSendLines } from '../packages/supplied.ts'
-import { wishIn, withWish } from '../packages/wish-format.ts'
+import { optionalRequirementsIn, withOptionalRequirements } from '../packages/optional-requirements.ts'
 import { projectFolder } from './_project.ts'
 import { readNamedFiles } from './named-file.ts'
 import { findProject } from './packages.ts'
@@ -26,7 +26,7 @@ async function send(t: ExecutionContext, project: Record<string, string>, own: R
   for (const { folder } of sent)
     for (const { path, type } of await entriesIn(folder))
       if (type === 'file') files[basename(path)] = readFileSync(join(folder, path), 'utf8')
-  return { ...found, text, files, wish: wishIn(withWish('', text)) }
+  return { ...found, text, files, optional: optionalRequirementsIn(withOptionalRequirements('', text)) }
 }
 
 /** An index with one wheel, for the user `me` with the password `secret`. */
@@ -57,10 +57,10 @@ test('a git dependency is sent at its locked commit, without its address and his
     'poetry.lock': poetry,
     'requirements.txt': `lab @ git+file://${cwd}@${commit}`
   })) {
-    const { files, text, wish } = await send(t, { [name]: content })
+    const { files, text, optional } = await send(t, { [name]: content })
     t.deepEqual([Object.keys(files), files['lab.py']], [['.git_archival.txt', 'lab.py'], 'locked'], name)
     t.false(text.includes(cwd))
-    t.true(wish?.needsBuilds)
+    t.true(optional?.needsBuilds)
   }
   await t.throwsAsync(send(t, { 'requirements.txt': `lab @ git+file://${cwd}@gone` }), { message: /needs lab .*gone/ })
 })
@@ -94,9 +94,9 @@ test('a locked package of a private index is fetched with the login of uv or .ne
     t.deepEqual(files, { [WHEEL]: 'code' })
     t.notRegex(text, /secret|127\.0/)
   }
-  const { unfetched, wish } = await send(t, project)
+  const { unfetched, optional } = await send(t, project)
   t.regex(unfetched?.join() ?? '', /401/)
-  t.like(wish, { supplied: undefined, sources: [{ isFetched: undefined }] })
+  t.like(optional, { supplied: undefined, sources: [{ isFetched: undefined }] })
 })
 
 test('a directory outside the upload is sent without its ignored files', async (t) => {
@@ -115,7 +115,10 @@ test('providers find the dependencies that only a build can tell', async (t) => 
     { 'requirements.txt': '-e .', 'setup.py': 'setup(install_requires=NEEDS)' }
   ]
   for (const project of projects)
-    t.like(await send(t, project), { unused: undefined, wish: { needsBuilds: true, supplied: [{ kind: 'project' }] } })
+    t.like(await send(t, project), {
+      unused: undefined,
+      optional: { needsBuilds: true, supplied: [{ kind: 'project' }] }
+    })
 })
 
 test('a requirements file with paths is refused if it has an option that would be ignored', async (t) => {

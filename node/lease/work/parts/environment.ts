@@ -18,7 +18,7 @@ import { digestOfText, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
 import { type Resolution, type ResolutionCache, splitLock } from '../../environment/packages/source-builder.ts'
-import { projectDigest, wishIn } from '../../environment/packages/wish-format.ts'
+import { projectDigest, optionalRequirementsIn } from '../../environment/packages/optional-requirements.ts'
 import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
@@ -336,7 +336,7 @@ export class LeaseEnvironment {
    * next time.
    */
   async #keep(resolution: Resolution, text: string): Promise<boolean> {
-    const isRepeatable = !wishIn(text)?.supplied?.length && this.#builder?.failures.length === 0
+    const isRepeatable = !optionalRequirementsIn(text)?.supplied?.length && this.#builder?.failures.length === 0
     if (!isRepeatable || splitLock(resolution.lock).builds.length === 0) return false
     await this.#options.buildCache?.keepResolution(resolution)
     return true

@@ -3,7 +3,7 @@
  * it, and resolve every job together with Ray.
  */
 import { normalName, parseRequirements } from '../requirements.ts'
-import { wishIn } from '../wish-format.ts'
+import { optionalRequirementsIn } from '../optional-requirements.ts'
 
 const MARK = '# swarm: does not need Ray, may import:'
 
@@ -19,7 +19,7 @@ export function markedRayless(text: string, baseImports: readonly string[]): str
 /** The `baseImports` of a marked file. Undefined if the program or the file needs Ray. */
 export function raylessImports(text: string): string[] | undefined {
   const line = text.split('\n').findLast((each) => each.startsWith(MARK))
-  if (line === undefined || wishIn(text)?.ray !== undefined) return undefined
+  if (line === undefined || optionalRequirementsIn(text)?.ray !== undefined) return undefined
   if (parseRequirements(text).some(({ name, isConstraint }) => name === 'ray' && !isConstraint)) return undefined
   return line.slice(MARK.length).match(/\S+/g) ?? []
 }

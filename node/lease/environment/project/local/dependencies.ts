@@ -1,6 +1,6 @@
 /** Follows the dependencies between the distributions of a local environment, as they are on providers. */
 import { satisfies } from '../../packages/version-ranges.ts'
-import { excluding } from '../../packages/wish-format.ts'
+import { excluding } from '../../packages/optional-requirements.ts'
 import { TORCH } from '../declared.ts'
 import { holds, MACHINES } from '../machines.ts'
 import type { Dependency, Distribution, Distributions } from './distributions.ts'

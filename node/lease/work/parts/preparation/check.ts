@@ -22,7 +22,7 @@ import { atMost, differencesOf, Findings, strictDetail } from '../../../environm
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { parseRequirements } from '../../../environment/packages/requirements.ts'
-import { wishIn } from '../../../environment/packages/wish-format.ts'
+import { optionalRequirementsIn } from '../../../environment/packages/optional-requirements.ts'
 import { MANAGED_ONLY } from '../../../environment/startup-files.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import { type PrivateFields, Reserved } from '../../private-fields.ts'
@@ -149,11 +149,11 @@ export class LeaseCheck {
     const file = join(folder, 'checked-requirements.txt')
     await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const text = await readFile(file, 'utf8')
-    const wish = wishIn(text)
+    const optional = optionalRequirementsIn(text)
     // Any other file is installed as it is, or the job fails.
-    if (wish === undefined && !this.#isStrict) return undefined
+    if (optional === undefined && !this.#isStrict) return undefined
     const lines = parseRequirements(text).flatMap((each) => (each.isConstraint ? [] : each.text))
-    const { ray = '', absent = [], supplied = [] } = wish ?? {}
+    const { ray = '', absent = [], supplied = [] } = optional ?? {}
     const direct = [
       ...absent,
       ...supplied.flatMap(({ name, kind, isConstraint, marker }) =>

@@ -4,16 +4,16 @@
  * requirements exclude each other.
  */
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { findOverlay, type Line, withOverlay } from './wish/overlay.ts'
+import { findOverlay, type Line, withOverlay } from './optional/overlay.ts'
 import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-source.ts'
 import { nameIn } from './pip-problem.ts'
-import type { Dependency } from './wish/project-metadata.ts'
+import type { Dependency } from './optional/project-metadata.ts'
 import { type LockEntry, normalName, parseRequirements, type Requirement } from './requirements.ts'
 import type { SourceBuilder } from './source-builder.ts'
 import { reasonOf, type UvEnd } from './uv.ts'
 import { rayConflict } from './uv-resolve.ts'
 import { rangeIn } from './version-ranges.ts'
-import { NO_FILE, type Wish } from './wish-format.ts'
+import { NO_FILE, type OptionalRequirements } from './optional-requirements.ts'
 
 /** Each round takes uv a second or two. */
 const MAX_ROUNDS = 20
@@ -25,7 +25,7 @@ const FROM_URL = 'the project takes it from a URL, which providers do not fetch'
 const FIX_PROJECT = 'Correct its requirement, or use a provider whose index has the package'
 const ASKED = new RegExp(`(?:you require|${PINNING_PROJECT} depends on) ([^,;]+)`, 'g')
 
-export interface FoundWish {
+export interface OptionalResolution {
   lock: LockEntry[]
   /** Without what cannot be had. */
   requirements: PinnedRequirement[]
@@ -34,10 +34,10 @@ export interface FoundWish {
 }
 
 /** What a provider has. */
-export interface WishHost {
+export interface ResolverHost {
   ask: (requirements: readonly PinnedRequirement[]) => Promise<UvEnd<LockEntry[]>>
   /** The same without Ray. */
-  askAlone: WishHost['ask']
+  askAlone: ResolverHost['ask']
   findSource: FindSource
   /** The versions of the managed environment. */
   installed: ReadonlyMap<string, string>
@@ -50,13 +50,17 @@ export interface WishHost {
  * Asks uv until it finds something.
  * @throws LayerError that names the package, if the program needs one that cannot be had
  */
-export async function resolveWish(host: WishHost, all: readonly Requirement[], wish: Wish): Promise<FoundWish> {
+export async function resolveOptional(
+  host: ResolverHost,
+  all: readonly Requirement[],
+  optional: OptionalRequirements
+): Promise<OptionalResolution> {
   const findSource: FindSource = (source) => (host.builds && source.isFetched ? {} : host.findSource(source))
-  const search = new WishSearch(linesOf(all, wish, findSource), wish, host.installed)
+  const search = new ResolutionSearch(linesOf(all, optional, findSource), optional, host.installed)
   for (const line of search.lines.filter(({ hashes }) => hashes.includes(NO_FILE))) search.giveUp(line, NO_SOURCE)
-  const { added = [] } = wish
+  const { added = [] } = optional
   if (added.length > 0) {
-    const ask: WishHost['ask'] = async (lines) =>
+    const ask: ResolverHost['ask'] = async (lines) =>
       await (host.builder?.forOverlay(async () => await host.askAlone(lines)) ?? host.askAlone(lines))
     const overlay = await findOverlay(search.lines, added, ask)
     // A failure comes again with all lines, and is explained there.
@@ -75,12 +79,12 @@ export async function resolveWish(host: WishHost, all: readonly Requirement[], w
   }
 }
 
-function linesOf(all: readonly Requirement[], wish: Wish, findSource: FindSource): Line[] {
-  let end = wish.first
-  const sources = (wish.sources ?? []).map((source) => ({ end: (end += source.lines), found: findSource(source) }))
+function linesOf(all: readonly Requirement[], optional: OptionalRequirements, findSource: FindSource): Line[] {
+  let end = optional.first
+  const sources = (optional.sources ?? []).map((source) => ({ end: (end += source.lines), found: findSource(source) }))
   return all.flatMap((each): Line | Line[] => {
-    if (each.file !== undefined || each.line >= wish.start) return { ...each, kind: 'open' }
-    if (each.line < wish.first) return { ...each, kind: 'named' }
+    if (each.file !== undefined || each.line >= optional.start) return { ...each, kind: 'open' }
+    if (each.line < optional.first) return { ...each, kind: 'named' }
     // It is there for providers of 0.3.0.
     if (each.isConstraint === true) return []
     const found = sources.find((source) => each.line < source.end)?.found
@@ -89,21 +93,21 @@ function linesOf(all: readonly Requirement[], wish: Wish, findSource: FindSource
   })
 }
 
-class WishSearch {
+class ResolutionSearch {
   lines: Line[]
   /** Packages that may have another version or be missing. */
   readonly yielded: Set<string>
-  readonly #wish: Wish
+  readonly #optional: OptionalRequirements
   readonly #installed: ReadonlyMap<string, string>
   /** Packages that nothing may bring in as a dependency. */
   readonly #barred: Set<string>
 
-  constructor(lines: Line[], wish: Wish, installed: ReadonlyMap<string, string>) {
+  constructor(lines: Line[], optional: OptionalRequirements, installed: ReadonlyMap<string, string>) {
     this.lines = lines
-    this.#wish = wish
+    this.#optional = optional
     this.#installed = installed
-    this.#barred = new Set(wish.absent)
-    this.yielded = new Set(wish.absent)
+    this.#barred = new Set(optional.absent)
+    this.yielded = new Set(optional.absent)
   }
 
   /** Adds the project's own dependencies. They come last, and so yield to the lines of a file. */
@@ -126,7 +130,7 @@ class WishSearch {
     this.yielded.add(name)
     this.lines = this.lines.filter((each) => each.name !== name || each.kind === 'named')
     // Another package must not bring it back in a version that is not the locked one.
-    if (this.#wish.isLocked && !isConstraint && !this.#installed.has(name))
+    if (this.#optional.isLocked && !isConstraint && !this.#installed.has(name))
       this.lines.push(
         ...parseRequirements(`-c ${text.replace(/\[.*?\]/, '')}`).map((each) => ({ ...each, kind: 'named' as const }))
       )
@@ -142,7 +146,7 @@ class WishSearch {
     const barred = dependencies.find((name) => this.#barred.has(name))
     const mayLoosen = ({ kind, name, text }: Line): boolean =>
       kind === 'open' &&
-      !this.#wish.isLocked &&
+      !this.#optional.isLocked &&
       barred === undefined &&
       text !== loose(text) &&
       !isUnknown(reasons, name)
@@ -183,7 +187,7 @@ class WishSearch {
   }
 
   #isNeeded(name: string): boolean {
-    return this.#wish.needed?.includes(name) === true
+    return this.#optional.needed?.includes(name) === true
   }
 }
 

@@ -66,8 +66,8 @@ const Terms = z.object({
 })
 export type Terms = z.infer<typeof Terms>
 
-/** The part of a requirements file that was found in the project. */
-export interface Wish extends Terms {
+/** The part of a requirements file that was found in the project. Packages that the program does not need may be left out. */
+export interface OptionalRequirements extends Terms {
   /** Its first line. */
   first: number
   /** The line from which on packages come from the provider's index, in another version if need be. */
@@ -92,16 +92,16 @@ export function termsLine(terms: Terms): string {
 }
 
 /** Adds a project's packages to a requirements file, which can be empty. @throws LayerError requirements */
-export function withWish(firm: string, wish: string): string {
+export function withOptionalRequirements(required: string, optional: string): string {
   // The empty line ends a last line that a backslash continues.
-  const before = firm === '' ? '' : `${firm}\n\n`
-  const bound = termsIn(wish.split('\n', 1)[0] ?? '').sources?.reduce((sum, { lines }) => sum + lines, 1) ?? 0
+  const before = required === '' ? '' : `${required}\n\n`
+  const bound = termsIn(optional.split('\n', 1)[0] ?? '').sources?.reduce((sum, { lines }) => sum + lines, 1) ?? 0
   const start = before.split('\n').length + bound
-  return `${before}${wish}\n\n# swarm: from line ${start} on, what cannot be had may be missing\n`
+  return `${before}${optional}\n\n# swarm: from line ${start} on, what cannot be had may be missing\n`
 }
 
 /** Undefined if no part of the file is from a project. @throws LayerError requirements */
-export function wishIn(text: string): Wish | undefined {
+export function optionalRequirementsIn(text: string): OptionalRequirements | undefined {
   const start = MARK.exec(text)?.[1]
   if (start === undefined) return undefined
   const rows = text.split('\n')

@@ -1,8 +1,15 @@
 import test from 'ava'
 import { pinningProject, sourceFinder } from './own-source.ts'
 import { parseRequirements } from './requirements.ts'
-import { indexId, NO_FILE, type Terms, termsLine, wishIn, withWish } from './wish-format.ts'
-import { resolveWish } from './wished.ts'
+import {
+  indexId,
+  NO_FILE,
+  type Terms,
+  termsLine,
+  optionalRequirementsIn,
+  withOptionalRequirements
+} from './optional-requirements.ts'
+import { resolveOptional } from './resolve-optional.ts'
 
 const NONE = 'we can conclude that your requirements are unsatisfiable.'
 const [A, B] = ['a'.repeat(64), 'b'.repeat(64)]
@@ -10,21 +17,25 @@ const LAB = 'https://lab.example/simple'
 
 /** Resolves with a double of uv, which fails for the first of `problems` that is asked for, or has version 9.0 of all. */
 async function resolve(text: string, problems: Record<string, string> = {}, pip: Record<string, string> = {}) {
-  const ask: Parameters<typeof resolveWish>[0]['ask'] = async (all) => {
+  const ask: Parameters<typeof resolveOptional>[0]['ask'] = async (all) => {
     const lines = all.filter(({ isConstraint }) => isConstraint !== true)
     const [, output] = Object.entries(problems).find(([line]) => lines.some((each) => each.text === line)) ?? []
     if (output !== undefined) return { output: `error: No solution found\n  cause: Because ${output}, ${NONE}` }
     return { result: lines.map(({ name }) => ({ name, version: '9.0', marker: '', hashes: [A] })) }
   }
   const host = { ask, askAlone: ask, findSource: sourceFinder(pip), installed: new Map([['ray', '2.60.0']]) }
-  const found = await resolveWish(host, parseRequirements(text), wishIn(text)!)
+  const found = await resolveOptional(host, parseRequirements(text), optionalRequirementsIn(text)!)
   return { ...found, texts: found.requirements.map((each) => each.text) }
 }
 
-const project = (terms: Terms, ...lines: string[]): string => withWish('', [termsLine(terms), ...lines].join('\n'))
+const project = (terms: Terms, ...lines: string[]): string =>
+  withOptionalRequirements('', [termsLine(terms), ...lines].join('\n'))
 
 test('what cannot be had gets another version or is left out, and the rest is installed', async (t) => {
-  const text = withWish('', 'humanize[x]==4.8 ; python_version > "3.8"\nprivate==1\nsklearn\ntqdm\na<2\nb\n')
+  const text = withOptionalRequirements(
+    '',
+    'humanize[x]==4.8 ; python_version > "3.8"\nprivate==1\nsklearn\ntqdm\na<2\nb\n'
+  )
   const { texts, changes } = await resolve(text, {
     'humanize[x]==4.8 ; python_version > "3.8"': 'there is no version of humanize==4.8 and you require humanize==4.8',
     'private==1': 'private was not found in the package registry and you require private==1',
@@ -36,7 +47,7 @@ test('what cannot be had gets another version or is left out, and the rest is in
 })
 
 test('of two ranges that exclude each other, the first holds', async (t) => {
-  const found = await resolve(withWish('', 'a>=2\na<2'), { 'a<2': 'you require a>=2 and a<2' })
+  const found = await resolve(withOptionalRequirements('', 'a>=2\na<2'), { 'a<2': 'you require a>=2 and a<2' })
   t.like(found, { texts: ['a>=2', 'a'], changes: ['a'] })
 })
 
@@ -55,11 +66,11 @@ test('a locked version is never replaced, not even as a dependency', async (t) =
 })
 
 test('lines that the user has named stay as they are', async (t) => {
-  const text = withWish('jupyterlab==99', 'tqdm\n')
-  t.is(wishIn(text)?.start, 3)
+  const text = withOptionalRequirements('jupyterlab==99', 'tqdm\n')
+  t.is(optionalRequirementsIn(text)?.start, 3)
   const problems = { 'jupyterlab==99': 'there is no version of jupyterlab==99 and you require jupyterlab==99' }
   await t.throwsAsync(resolve(text, problems), { message: /jupyterlab==99/ })
-  t.is(wishIn('tqdm\n'), undefined)
+  t.is(optionalRequirementsIn('tqdm\n'), undefined)
 })
 
 test('a package that the program needs fails the job by name, also through a dependency', async (t) => {
@@ -73,7 +84,7 @@ test('a package that the program needs fails the job by name, also through a dep
 test('a package of another index is installed only with its hash, or by a provider that has that index', async (t) => {
   const lab = (hash: string, needed = ['lab'], source: object = { pinned: indexId(LAB) }): string =>
     project({ needed, sources: [{ lines: 1, ...source }] }, `lab==1 --hash=sha256:${hash}`, 'tqdm')
-  t.is(wishIn(lab(A))?.start, 3, 'providers of 0.3.0 change no line before this one')
+  t.is(optionalRequirementsIn(lab(A))?.start, 3, 'providers of 0.3.0 change no line before this one')
   t.deepEqual((await resolve(lab(A))).changes, [])
   const other = { 'lab==1': 'there is no version of lab==1 and you require lab==1' }
   for (const [hash, problems] of [
