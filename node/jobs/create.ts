@@ -114,7 +114,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   })
   const { checkInMs = CHECK_IN_MS } = overrides
   const ownerLink = new OwnerLink({
-    ...{ ...made, checkInMs, onChange: onPeople, about: () => ready.poolRole?.about },
+    ...made,
+    checkInMs,
+    onChange: onPeople,
+    about: () => ready.poolRole?.about,
     quote: overrides.quote,
     onJoined: ({ peer, name }) => made.events.emit({ event: 'token:joined', peer, name })
   })
@@ -128,16 +131,31 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   })
   const tokens: TokenNode = new TokenNode({
     attestation,
-    ...{ ...made, own: ownTokens, ownerLink, people: known, secret: made.closedNetwork?.secret },
-    ...{ now, stateOf, checkInMs }
+    ...made,
+    own: ownTokens,
+    ownerLink,
+    people: known,
+    secret: made.closedNetwork?.secret,
+    now,
+    stateOf,
+    checkInMs
   })
   const guests = new Guests({
-    ...{ file: join(made.config.dataDir, 'guests.json'), self: made.self, network: made.config.network, now },
+    file: join(made.config.dataDir, 'guests.json'),
+    self: made.self,
+    network: made.config.network,
+    now,
     isFriend: (owner) => known.friendly.includes(owner) && !known.banned.includes(owner)
   })
   const projects = new ProjectNode({
-    ...{ ...made, guests, people: known, network: made.config.network, secret: made.closedNetwork?.secret, stateOf },
-    ...{ own: new OwnProjects(join(made.config.dataDir, 'projects.json'), now), key: made.projectKey },
+    ...made,
+    guests,
+    people: known,
+    network: made.config.network,
+    secret: made.closedNetwork?.secret,
+    stateOf,
+    own: new OwnProjects(join(made.config.dataDir, 'projects.json'), now),
+    key: made.projectKey,
     takeCheck: overrides.takeProjectCheck,
     onChange: onPeople,
     endJobs: (requesters) => void ready.provider?.endJobs({ requesters })
@@ -156,13 +174,19 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   cleanup.defer(async () => await members.close())
   cleanup.defer(made.events.subscribe((event) => members.onEvent(event)))
   const people = new PeopleNode({
-    ...{ people: known, config: made.config, guests, ownerLink, ownTokens, hosts: () => projects.machines },
+    people: known,
+    config: made.config,
+    guests,
+    ownerLink,
+    ownTokens,
+    hosts: () => projects.machines,
     network: made.config.network,
     secret: made.closedNetwork?.secret,
     name,
     members,
     attested: () => attestation.verdicts,
-    ...{ p2p: made.p2p, client: made.client }
+    p2p: made.p2p,
+    client: made.client
   })
   const pool = (action: PoolAction): void => ready.poolRole?.act?.(action)
   const running = runProtocol({ ...made, hosting, people, members, pool }, state, link, overrides.failure, cleanup)
@@ -190,11 +214,17 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       ),
     // In other networks people know whose machines they use.
     areStrangers: config.measureGpus && config.network === OPEN_NETWORK,
-    ...{ now, emit: (event) => events.emit(event) }
+    now,
+    emit: (event) => events.emit(event)
   })
   const trust = new Trust({
-    ...{ file: join(config.dataDir, 'trust.json'), measureGpus: config.measureGpus },
-    ...{ stateOf, report, events, measured, now }
+    file: join(config.dataDir, 'trust.json'),
+    measureGpus: config.measureGpus,
+    stateOf,
+    report,
+    events,
+    measured,
+    now
   })
   cleanup.defer(() => trust.close())
   const assembled = Promise.withResolvers<RunningNode>()
@@ -281,8 +311,22 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const audit = cleanup.adopt(new Audit({ ...parts, stateOf, resultPlaces }), async (one) => await one.stop())
   const teardown = cleanup.move()
   const node = new RunningNode({
-    ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
-    ...{ audit, tokens, ownerLink, poolRole },
+    ...parts,
+    server,
+    paths,
+    usage,
+    invited,
+    people,
+    projects,
+    promises,
+    proofs,
+    measured,
+    settings,
+    alerts,
+    audit,
+    tokens,
+    ownerLink,
+    poolRole,
     attestation,
     limit,
     machines,

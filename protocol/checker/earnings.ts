@@ -84,10 +84,8 @@ export function createUnpaidWorkRule(report: Report): Rule {
       if (line.event === 'sim:usage-received') work.signedMs = Math.max(work.signedMs, line.unitMs / line.units)
       if (line.channel === undefined) return
       const inChannel = [...works.values()].filter(({ lease }) => lease.channel === line.channel)
-      const [due, paid] = [
-        sum(inChannel.map((each) => dueMicro(each, line.mono, allowedMs))),
-        covered.get(line.channel) ?? 0
-      ]
+      const due = sum(inChannel.map((each) => dueMicro(each, line.mono, allowedMs)))
+      const paid = covered.get(line.channel) ?? 0
       if (due > paid) report('I19', `${line.channel} covers ${paid} of ${due} for work that is older than 60 s`, at)
     }
   }

@@ -13,7 +13,8 @@ export function priceMismatch(
   field: string = 'priceMicroPerGpuHour'
 ): Mismatch | undefined {
   if (price === 0 || (most === 0 && limitUnit === undefined)) return undefined
-  const [asked, have] = [limitUnit ?? CREDITS, payment?.currency ?? CREDITS]
+  const asked = limitUnit ?? CREDITS
+  const have = payment?.currency ?? CREDITS
   if (asked !== have) return mismatch(RefusalCode.price, 'limitUnit', asked, have)
   return most !== 0 && price > most ? mismatch(RefusalCode.price, field, most, price) : undefined
 }

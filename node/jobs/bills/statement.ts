@@ -35,8 +35,15 @@ export function otherSide(
 export function lineOf(receipt: ReceiptView): StatementLine {
   const { id, job, provider, requester, unitMs, priceMicroPerGpuHour, amountMicro } = receipt
   return {
-    ...{ id, job, provider, requester, endedAt: Math.min(receipt.endedAt, LATEST_AT), unitMs },
-    ...{ priceMicroPerGpuHour, amountMicro, currency: receipt.payment?.currency ?? '' },
+    id,
+    job,
+    provider,
+    requester,
+    endedAt: Math.min(receipt.endedAt, LATEST_AT),
+    unitMs,
+    priceMicroPerGpuHour,
+    amountMicro,
+    currency: receipt.payment?.currency ?? '',
     dispute: receipt.signed === 'both' ? '' : receipt.dispute,
     envelope: Buffer.from(receipt.bytes).toString('base64')
   }

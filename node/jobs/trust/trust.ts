@@ -82,7 +82,12 @@ export class Trust {
       const paid = paidMicro(stateOf().requester, peer, currency)
       const allowanceMicro = rule.allowanceMicro(record, now())
       return {
-        ...{ peer, name, goodMicro, skipsBenchmark, allowanceMicro, paidMicro: paid },
+        peer,
+        name,
+        goodMicro,
+        skipsBenchmark,
+        allowanceMicro,
+        paidMicro: paid,
         leftMicro: Math.max(0, rule.ceilingMicro(record, now()) - paid),
         isOverridden: record.overrideMicro !== undefined,
         ...given({

@@ -43,7 +43,8 @@ export class Account {
 
   private constructor(options: WalletOptions, key: string, saved: Saved, isChecked: boolean) {
     const { chain: name, rpc, payout } = saved.settings
-    const [chain, address] = [CHAINS[name], addressOf(key)]
+    const chain = CHAINS[name]
+    const address = addressOf(key)
     const payee = payout === undefined ? undefined : { receiver: payout.toLowerCase(), authorizer: address }
     this.#info = { chain: name, currency: chain.currency, address, ...given({ payee }) }
     this.signer = voucherSigner(chain, key)
@@ -69,7 +70,8 @@ export class Account {
 
   /** @throws WalletError */
   static open(options: WalletOptions): Account {
-    const [key, saved] = [readKey(options.dataDir), readSaved(options.dataDir)]
+    const key = readKey(options.dataDir)
+    const saved = readSaved(options.dataDir)
     const unusable = (why: string): WalletError =>
       new WalletError('ERR_WALLET_DAMAGED', `wallet.json in ${options.dataDir} ${why}: run \`${SETUP}\``)
     if (key === undefined || saved === undefined) throw unusable('is missing')
@@ -83,7 +85,8 @@ export class Account {
 
   /** Saves nothing unless the endpoint serves the chain. @throws WalletError, ChainError */
   static async setUp(options: WalletOptions, asked: WalletSetup, before: Account | undefined): Promise<Account> {
-    const [oldKey, saved] = [readKey(options.dataDir), before?.channels.saved ?? readSaved(options.dataDir)]
+    const oldKey = readKey(options.dataDir)
+    const saved = before?.channels.saved ?? readSaved(options.dataDir)
     const key = oldKey ?? newKey()
     before?.checkKey()
     const settings = settingsOf(asked, saved?.settings, addressOf(key))
@@ -126,7 +129,8 @@ export class Account {
 
   /** Resolves with whether the channel needs a claim at once. */
   async run(effect: ChannelEffect): Promise<boolean> {
-    const [{ channels }, { channel }] = [this, effect]
+    const { channels } = this
+    const { channel } = effect
     if (channels.roleIn(channel) === undefined)
       throw refused('this channel belongs to another wallet or chain: see `swarm wallet`')
     if (channels.known(channel) !== undefined) channels.touch(channel)
@@ -183,7 +187,8 @@ export class Account {
 
   get warnings(): WalletWarnings {
     const { address, chain } = this.info
-    const [failure, leftMs] = [this.#failure, (atRisk(this.channels)?.byAt ?? Infinity) - this.channels.options.now()]
+    const failure = this.#failure
+    const leftMs = (atRisk(this.channels)?.byAt ?? Infinity) - this.channels.options.now()
     const isUrgent =
       leftMs < 5 * DAY_MS || this.channels.list('provider').some((one) => isClaimDue(this.channels, one, 'urgent'))
     const unreadable = this.#watch?.failure
@@ -221,9 +226,14 @@ export class Account {
         `${formatAmount(unsettled, channels.currency)} is claimed but not paid out yet: run \`swarm wallet claim\``
       )
     return {
-      ...{ chain, currency: channels.currency, rpcHost: new URL(rpc).host, ...given({ payout }) },
-      ...{ address: checksummed(this.info.address), token: checksummed(CHAINS[chain].token.address) },
-      ...{ balanceMicro: tokenMicro, gasWei: String(gasWei) },
+      chain,
+      currency: channels.currency,
+      rpcHost: new URL(rpc).host,
+      ...given({ payout }),
+      address: checksummed(this.info.address),
+      token: checksummed(CHAINS[chain].token.address),
+      balanceMicro: tokenMicro,
+      gasWei: String(gasWei),
       channels: all.map((channel) => channels.view(channel)).filter(holdsMoney),
       warnings
     }

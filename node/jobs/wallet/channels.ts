@@ -114,7 +114,9 @@ export class Channels {
     const unclaimedMicro = Math.max(0, Math.min(dueMicro, balanceMicro) - claimedMicro)
     return {
       ...(isPayer ? { role: 'requester', peer: providerOf(channel) } : { role: 'provider', peer: channel.requester }),
-      ...{ claimedMicro, unclaimedMicro, unusedMicro: Math.max(0, balanceMicro - claimedMicro - unclaimedMicro) },
+      claimedMicro,
+      unclaimedMicro,
+      unusedMicro: Math.max(0, balanceMicro - claimedMicro - unclaimedMicro),
       ...given({ withdrawableAt })
     }
   }
@@ -181,7 +183,9 @@ export class Channels {
     known.usedAt = now
     // An endpoint that lags, or a reorganization, can report less than before.
     if (claimedMicro > known.countedMicro && this.roleIn(known.channel) === 'provider') {
-      const [{ claims }, { currency }, month] = [this.saved, this, monthOf(now)]
+      const { claims } = this.saved
+      const { currency } = this
+      const month = monthOf(now)
       const row = claims.find((one) => one.month === month && one.currency === currency)
       if (row === undefined) claims.push({ month, currency, claimedMicro: claimedMicro - known.countedMicro })
       else row.claimedMicro += claimedMicro - known.countedMicro

@@ -209,7 +209,8 @@ export class Job {
     const { uid } = this.record
     await this.#once(IMAGE_ROOT, async ({ init, spec }) => {
       using open = this.#openPaths()
-      const [source, sent] = [open.directory('store', store), open.directory('workDir', spec.workDir)]
+      const source = open.directory('store', store)
+      const sent = open.directory('workDir', spec.workDir)
       const binds = (spec.binds ?? []).map(({ hostDir, inside }) => ({
         hostDir: open.directory('bind', hostDir),
         inside

@@ -30,7 +30,8 @@ export interface TrialFailure {
 /** Tries a job with this kind of device, and removes it. Undefined if it worked. Never rejects. */
 export async function tryJob(device: DeviceKind): Promise<TrialFailure | undefined> {
   // An owner of its own keeps it apart from the jobs of a running node, and from other trials.
-  const [owner, name] = [randomBytes(5).toString('hex'), randomBytes(5).toString('hex')]
+  const owner = randomBytes(5).toString('hex')
+  const name = randomBytes(5).toString('hex')
   const folder = join(
     PARENT,
     `swarm-trial-${owner}-${pidNamespace()}-${process.pid}-${identify(process.pid)?.startTime}`

@@ -194,7 +194,8 @@ function grantHold(
   })
   if (body.round !== undefined) turn.updateLive({ members: without(turn.state.live.members, lease) })
   turn.send(from, grant)
-  const [shared, [slot]] = [sharedUnit(settings, needs), units]
+  const shared = sharedUnit(settings, needs)
+  const [slot] = units
   const place = shared === undefined || slot === undefined ? { units } : { units: [shared], slot }
   const work = { lease, epoch, requester: from, ...place, archive, job, attempt, trace, egress: needs.egress }
   const python = needs.python === '' ? {} : { python: minorVersion(needs.python) }

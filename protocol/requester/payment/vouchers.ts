@@ -50,7 +50,11 @@ export function pay(
   if (account !== undefined && voucher === undefined) return undefined
   if (account === undefined) bookStatement(turn, lease, addedMicro, receipt && monthOfEnd(turn, lease, receipt))
   turn.emit(job, 'payment:signed', {
-    ...{ attempt: gang.attempt, peer: member.peer, currency, month, leaseMicro },
+    attempt: gang.attempt,
+    peer: member.peer,
+    currency,
+    month,
+    leaseMicro,
     spentMicro: spentMicro(turn.state, month, currency),
     limitMicro: limitMicro(turn, currency),
     ...(account && { channel: channelKey(account.channel), totalMicro: voucher?.totalMicro })

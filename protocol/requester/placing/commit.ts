@@ -203,10 +203,24 @@ export function forRelays(
   { job, attempt, members, head, driver, terms }: Commit
 ): Signed<Commit> {
   const body: Commit = {
-    ...{ type: 'commit', job, attempt, head, driver, terms },
+    type: 'commit',
+    job,
+    attempt,
+    head,
+    driver,
+    terms,
     members: members.map((member) => ({ ...member, name: '', addrs: [] })),
-    ...{ name: '', command: ['-'], archive: { sha256: '0'.repeat(64), sizeBytes: 0 }, requirements: undefined },
-    ...{ trace: '', delegates: [], perNode: false, egress: '', minNodes: 0, data: [], storage: [] }
+    name: '',
+    command: ['-'],
+    archive: { sha256: '0'.repeat(64), sizeBytes: 0 },
+    requirements: undefined,
+    trace: '',
+    delegates: [],
+    perNode: false,
+    egress: '',
+    minNodes: 0,
+    data: [],
+    storage: []
   }
   return { from: context.self, issuedAt: at.wallMs, expiresAt: at.wallMs + MESSAGE_TTL_MS, body }
 }

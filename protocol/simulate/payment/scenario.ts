@@ -136,7 +136,9 @@ function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
 
 /** In half of the jobs, payments stop for about as long as a lease lasts without them. */
 function drawAbsence(rng: Rng, job: JobPlan, nodes: NodePlan[]): FaultPlan[] {
-  const [peer, atMs, forMs] = [job.requester, job.atMs + rng.below(90_000), 15_000 + rng.below(60_000)]
+  const peer = job.requester
+  const atMs = job.atMs + rng.below(90_000)
+  const forMs = 15_000 + rng.below(60_000)
   const others = nodes.map(({ self }) => self).filter((self) => self !== peer)
   if (rng.below(2) === 0) return []
   if (rng.below(2) === 0) return [{ type: 'crash', peer, atMs, downMs: forMs }]

@@ -53,7 +53,11 @@ export function runProtocol(
   const fail = (error: unknown): void => failed.reject(error as Error)
   failure?.addEventListener('abort', () => fail(failure.reason), { once: true })
   const late = new LateMessages({
-    ...{ stateOf: link.stateOf, history, receipts, verify, network: config.network },
+    stateOf: link.stateOf,
+    history,
+    receipts,
+    verify,
+    network: config.network,
     send: (to, body) => interpreter.send(to, body),
     pass: (message) => interpreter.deliver(message)
   })
@@ -73,7 +77,14 @@ export function runProtocol(
   /** Compares this machine's clock with those of peers. */
   const clocks = new PeerClocks(clock)
   const interpreter: Interpreter<PeerState, PeerRecord> = new Interpreter({
-    ...{ machine, state, clock, clocks, events, metrics, sign, verify },
+    machine,
+    state,
+    clock,
+    clocks,
+    events,
+    metrics,
+    sign,
+    verify,
     onOthersAnswer: (from) => twins.noteAnswer(from),
     journal: parts.trail.guard(journalOf(store), link.stateOf),
     network: p2p,

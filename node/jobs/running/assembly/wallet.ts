@@ -10,7 +10,11 @@ export async function openWallet(
   cleanup: AsyncDisposableStack
 ): Promise<Wallet> {
   const wallet = await Wallet.open({
-    ...{ dataDir: config.dataDir, self, now: () => clock.wallMs(), report, emit },
+    dataDir: config.dataDir,
+    self,
+    now: () => clock.wallMs(),
+    report,
+    emit,
     isEphemeral: projectKey !== undefined || membership !== undefined,
     incoming: () => incomingChannels(stateOf().provider),
     outgoing: () => outgoingChannels(stateOf().requester),

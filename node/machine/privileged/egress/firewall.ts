@@ -97,7 +97,8 @@ function saveIptables(): string[] {
 
 /** `iptables` is one of two programs, and each sees only its own rules. */
 function iptablesName(backend: 'legacy' | 'nft'): string {
-  const [usual, own] = [findTool('iptables'), findTool(`iptables-${backend}`)]
+  const usual = findTool('iptables')
+  const own = findTool(`iptables-${backend}`)
   const isOther = own !== undefined && (usual === undefined || realpathSync(usual) !== realpathSync(own))
   return isOther ? `iptables-${backend}` : 'iptables'
 }

@@ -43,7 +43,9 @@ export async function droppedTraffic({ wan, own }: Routes): Promise<Traffic[]> {
   const server = SERVERS.find(publicAddressTest(own))
   if (server === undefined) return []
   const name = `p${randomBytes(5).toString('hex').slice(1)}`
-  const [link, standIn, table] = [hostLink(name), `swa${name}`, `swarm_${name}`]
+  const link = hostLink(name)
+  const standIn = `swa${name}`
+  const table = `swarm_${name}`
   const helper = new Helper(PROGRAM)
   try {
     const pid = await answerOf(helper, 'pid')

@@ -12,7 +12,8 @@ const REFRESH_MS = 60_000
 export function liveCopy(path: string, folder: string, refreshMs = REFRESH_MS): { fd: number; close: () => void } {
   let content = readFileSync(path)
   const name = join(folder, 'live-copy')
-  const [writer, fd] = [openSync(name, 'w', 0o600), openSync(name, 'r')]
+  const writer = openSync(name, 'w', 0o600)
+  const fd = openSync(name, 'r')
   unlinkSync(name)
   const write = (bytes: Buffer): void => ftruncateSync(writer, writeSync(writer, bytes, 0, bytes.length, 0))
   write(content)

@@ -100,7 +100,8 @@ function refusal(message: string): PrivilegedError {
 /** Like realpath, and reports each link on the way, so that the path works in the view as it was given. */
 export function resolveLinks(given: string, onLink: (entry: ViewEntry) => void): string {
   const names = given.split('/')
-  let [real, links] = ['/', 0]
+  let real = '/'
+  let links = 0
   for (let name = names.shift(); name !== undefined; name = names.shift()) {
     const path = join(real, name)
     if (!lstatSync(path).isSymbolicLink()) {

@@ -104,7 +104,9 @@ export class StreamRoutes {
     const packet = Buffer.from(hex, 'hex')
     const tcp = packet.subarray(((packet[0] ?? 0) & 15) * 4)
     if (tcp.length < 20) return
-    const [address, port, sequence] = [packet.subarray(16, 20).join('.'), tcp.readUInt16BE(2), tcp.readUInt32BE(4)]
+    const address = packet.subarray(16, 20).join('.')
+    const port = tcp.readUInt16BE(2)
+    const sequence = tcp.readUInt32BE(4)
     const key = [packet.subarray(12, 16).join('.'), tcp.readUInt16BE(0), address, port].join()
     const resend = (mark: number): void => void this.#helper.stdin?.write(`${mark} ${hex}\n`)
     const known = this.#attempts.get(key)

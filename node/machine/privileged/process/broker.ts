@@ -44,8 +44,13 @@ export const LANDLOCK_SINCE = { moves: 2, truncate: 3, signals: 6, sockets: 9 }
 const NOTIFY = 0x7fc00000
 const TIOCGPTPEER = 0x5441
 const AND = 0x54
-const [O_WRONLY, O_RDWR, O_ACCMODE, O_TRUNC] = [1, 2, 3, 0o1000]
-const [EACCES, ENOSYS, EOPNOTSUPP] = [13, 38, 95]
+const O_WRONLY = 1
+const O_RDWR = 2
+const O_ACCMODE = 3
+const O_TRUNC = 0o1000
+const EACCES = 13
+const ENOSYS = 38
+const EOPNOTSUPP = 95
 
 export interface Broker {
   filter: string

@@ -53,7 +53,9 @@ export async function processCapabilities(
 async function readsSecret(verbs: Privileged, stateDir: string): Promise<boolean> {
   const name = randomBytes(5).toString('hex')
   const folder = await mkdtemp(join(stateDir, 'trial-'))
-  const [workDir, secret, logFile] = [join(folder, 'work'), join(folder, 'secret'), join(folder, 'log')]
+  const workDir = join(folder, 'work')
+  const secret = join(folder, 'secret')
+  const logFile = join(folder, 'log')
   try {
     await mkdir(workDir)
     await writeFile(secret, '', { mode: 0o600 })

@@ -48,7 +48,8 @@ export class PythonMirrors {
   }
 
   async clear(): Promise<void> {
-    const [making, names] = [[...this.#made.values()], [...this.names]]
+    const making = [...this.#made.values()]
+    const names = [...this.names]
     this.#clearing.abort()
     this.#clearing = new AbortController()
     this.#made.clear()

@@ -122,7 +122,8 @@ class ProcessSandboxes {
 
   async createNetwork(name: JobName): Promise<void> {
     await this.add(name, async (sandbox) => {
-      const [folder, uid] = [sandbox.layout.root, sandbox.layout.uid ?? process.getuid?.() ?? 0]
+      const folder = sandbox.layout.root
+      const uid = sandbox.layout.uid ?? process.getuid?.() ?? 0
       sandbox.network ??= await SharedNetwork.open({ name, folder, uid, stateDir: this.#options.stateDir })
     })
   }

@@ -103,7 +103,9 @@ export class Supervisor {
             new Socket({ fd, writable, readable: !writable }).on('error', () => {})
           )
       }
-      const [input, output, kills] = [sockets.get('stdin'), sockets.get('pipe'), this.oomKills]
+      const input = sockets.get('stdin')
+      const output = sockets.get('pipe')
+      const kills = this.oomKills
       const exited = new Promise<number>((resolve) => this.#exits.set(id, resolve)).then((code) => {
         this.#exits.delete(id)
         input?.destroy()

@@ -140,7 +140,9 @@ const [QUOTE, BACKSLASH, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = B
 
 /** Runs before anything is built from the text. */
 function checkNesting(body: Buffer): void {
-  let [depth, containers, isText] = [0, 0, false]
+  let depth = 0
+  let containers = 0
+  let isText = false
   for (let at = 0; at < body.length; at++) {
     const byte = body[at]
     if (byte === BACKSLASH) at++
