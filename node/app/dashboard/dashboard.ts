@@ -1,7 +1,7 @@
 /** The node's own page for people: on loopback, and if its owner wants it, also for phones and other machines. */
 import { networkInterfaces } from 'node:os'
 import { SwarmError } from '../../../protocol/errors.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { readDashboardFiles } from './files.ts'
 import type { NodeDashboardListener, NodeDashboardOptions } from './listener.ts'
 import { answerPhone, mayLook, mayUse } from './rights.ts'
@@ -28,7 +28,7 @@ export class NodeDashboard {
   #own: Promise<NodeDashboardListener> | undefined
   #network: Network | undefined
   /** Opens and closes one after the other, so that no listener is forgotten. */
-  readonly #turns = new Queue()
+  readonly #queue = new Queue()
 
   /** @param api answers requests below `/v1` */
   constructor(api: Api, readFiles = readDashboardFiles) {
@@ -53,7 +53,7 @@ export class NodeDashboard {
       const message = `${host} is not an address of this machine, which has ${own.join(', ')}`
       throw new SwarmError('PageError', 'ERR_PAGE_ADDRESS', message)
     }
-    return await this.#turns.run(async () => {
+    return await this.#queue.run(async () => {
       const network = this.#network?.host === host ? this.#network : await this.#listenAt(host, folder)
       if (network !== this.#network) await this.#endNetwork()
       this.#network = network
@@ -75,7 +75,7 @@ export class NodeDashboard {
   }
 
   async closeNetwork(): Promise<void> {
-    await this.#turns.run(async () => await this.#endNetwork())
+    await this.#queue.run(async () => await this.#endNetwork())
   }
 
   async #endNetwork(): Promise<void> {

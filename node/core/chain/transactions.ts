@@ -7,7 +7,7 @@
  */
 import { Transaction } from 'micro-eth-signer'
 import type { Address } from '../../../protocol/messages/payment.ts'
-import { Queue } from '../turns.ts'
+import { Queue } from '../queues.ts'
 import type { Block, Blocks } from './blocks.ts'
 import { type Chain, formatEther } from './chains.ts'
 import { ChainError, ChainErrorCode, isRefusal } from './errors.ts'

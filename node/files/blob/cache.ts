@@ -20,7 +20,7 @@ import { asDiskError } from './file-io.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { type Manifest, openManifest } from './manifest.ts'
 import { overlapping } from './overlap.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { syncToDisk, syncTree } from '../../core/disk/sync.ts'
@@ -144,7 +144,7 @@ export class BlobCache {
       return there
     })
     // The blob is held from here on, so nothing deletes it. Verifying it after a restart of the machine takes long, and
-    // happens outside of the turn so that other blobs do not wait.
+    // happens outside the queue so that other blobs do not wait.
     return await this.#load(key, entry, manifest).catch((error: unknown) => {
       entry.holders.delete(holder)
       throw error

@@ -13,7 +13,7 @@ import { BlobError, BlobErrorCode } from './errors.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
 import type { ChunkTarget, Holding } from './source.ts'
 import type { Manifest } from './manifest.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 

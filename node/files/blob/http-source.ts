@@ -18,7 +18,7 @@ import { fieldsIn, textIn } from '../../core/text/json.ts'
  */
 const MAX_CONNECTIONS = 4
 /** Longest wait for a free connection: the longest that a timer can have, since the fetch has limits of its own. */
-const TURN_MS = 2 ** 31 - 1
+const SLOT_WAIT_MS = 2 ** 31 - 1
 const MAX_ERROR_BYTES = 4096
 
 export interface HttpSourceOptions {
@@ -37,7 +37,7 @@ export class HttpSource implements BlobSource {
   readonly id: string
   readonly isComplete: boolean
   #connect: () => Promise<Socket>
-  #turns = new Semaphore(MAX_CONNECTIONS)
+  #slots = new Semaphore(MAX_CONNECTIONS)
   #open = new Set<MeshConnection>()
   #free: MeshConnection[] = []
   #isClosed = false
@@ -79,7 +79,7 @@ export class HttpSource implements BlobSource {
 
   /** Sends a request and yields what `read` makes of its answer. */
   async *#ask<T>(path: string, signal: AbortSignal, read: (reader: ByteReader) => AsyncIterable<T>): AsyncGenerator<T> {
-    if (!(await this.#turns.acquire(1, TURN_MS, signal))) throw signal.reason
+    if (!(await this.#slots.acquire(1, SLOT_WAIT_MS, signal))) throw signal.reason
     let connection: MeshConnection | undefined
     using _ = addAbortListener(signal, () => connection?.close())
     try {
@@ -107,7 +107,7 @@ export class HttpSource implements BlobSource {
       connection.rest()
       this.#free.push(connection)
     } else connection?.close()
-    this.#turns.release()
+    this.#slots.release()
   }
 
   #takeFree(): MeshConnection | undefined {

@@ -127,7 +127,7 @@ export class BlobServer {
       throw error
     }
     if (request.chunks.length === 0) return await sendAll(stream, framed(reply), signal)
-    await this.#inTurn(client, async () => {
+    await this.#enqueue(client, async () => {
       await sendAll(stream, framed(reply), signal)
       for await (const bytes of sendChunks(holding, request.chunks)) {
         await sendAll(stream, bytes, signal)
@@ -139,7 +139,7 @@ export class BlobServer {
   }
 
   /** Waits for a free place of the peer and then for one of all. A peer that asks for much only waits for itself. */
-  async #inTurn({ answers, closed }: Client, work: () => Promise<void>): Promise<void> {
+  async #enqueue({ answers, closed }: Client, work: () => Promise<void>): Promise<void> {
     const acquired: Semaphore[] = []
     try {
       for (const semaphore of [answers, this.#answers]) {

@@ -20,7 +20,7 @@ import {
   MAX_REPLY_BYTES,
   receiveChunks
 } from './wire.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 /** A peer that owes an answer and sends nothing for this long is given up. */
 const STALL_MS = 20_000

@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { type Manifest, openManifest } from '../blob/manifest.ts'
 
 /** Those that were used last stay. */

@@ -5,7 +5,7 @@
 import { addAbortListener } from 'node:events'
 import { unlessAborted } from '../../core/shared-work.ts'
 import { Semaphore } from '../../core/semaphore.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import type { CachedBlob } from '../blob/cached-blob.ts'
 import type { CachedRanges, ChunkRange, StoredRange } from '../blob/cached-ranges.ts'
 import { returnBuffer } from '../blob/buffer-pool.ts'
@@ -34,7 +34,7 @@ export class PartialSet implements ServedSet {
   readonly #opened: Promise<{ manifest: Manifest; ranges: CachedRanges; downloader: RangeDownloader }>
   readonly #failed = new AbortController()
   /** By chunk, so that overlapping reads download nothing twice. */
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
   readonly #downloads = new Semaphore(MAX_DOWNLOADS)
   /** The ranges that this lease has used, and whether an earlier one downloaded them. */
   readonly #used = new Map<StoredRange, boolean>()
@@ -55,7 +55,7 @@ export class PartialSet implements ServedSet {
     const { signal } = this.#options
     const { downloader } = await this.#opened
     await new Promise((resolve) => addAbortListener(signal, resolve))
-    await this.#turns.idle()
+    await this.#queues.idle()
     downloader.close()
     throw signal.reason
   }
@@ -70,7 +70,7 @@ export class PartialSet implements ServedSet {
     const filling = manifest.chunks.slice(first, first + count).map(async ({ index, at, length }) => {
       if (this.#whole?.have.has(index) === true) return
       const end = Math.min(length, to - at)
-      await this.#inTurn(index, async () => {
+      await this.#enqueue(index, async () => {
         for (let start = Math.max(0, from - at); start < end; ) start = (await this.#first({ index, start, end })).end
       })
     })
@@ -82,7 +82,7 @@ export class PartialSet implements ServedSet {
     const chunk = await this.#whole?.read(index)
     if (chunk !== undefined) return chunk.subarray(from, end)
     const parts: Uint8Array[] = []
-    await this.#inTurn(index, async () => {
+    await this.#enqueue(index, async () => {
       for (let start = from, damaged = 0; start < end; ) {
         const range = await this.#first({ index, start, end })
         const bytes = await ranges.read(range)
@@ -175,9 +175,9 @@ export class PartialSet implements ServedSet {
     }
   }
 
-  async #inTurn(index: number, work: () => Promise<void>): Promise<void> {
+  async #enqueue(index: number, work: () => Promise<void>): Promise<void> {
     const { manifest } = await this.#opened
-    await this.#turns.take(String(index), work).catch((error: unknown) => this.#fail(error, manifest.hub !== undefined))
+    await this.#queues.run(String(index), work).catch((error: unknown) => this.#fail(error, manifest.hub !== undefined))
   }
 
   #fail(error: unknown, isFromHub: boolean): never {

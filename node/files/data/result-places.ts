@@ -1,7 +1,7 @@
 /** Remembers where results lie on this disk, so that the rules of their datasets also hold for their paths. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 export interface ResultPlace {
   /** The datasets from which all of it derives. */
@@ -17,7 +17,7 @@ export interface ResultPlace {
 /** Keys of its section in the store: `result PLACE`, with a real path or the digest of a built image. */
 export class ResultPlaces {
   readonly #section: Section
-  readonly #turns = new Queue()
+  readonly #queue = new Queue()
 
   constructor(section: Section) {
     this.#section = section
@@ -45,7 +45,7 @@ export class ResultPlaces {
 
   /** Adds to what is known of a place. */
   async add(place: string, { names = [], jobs = [], namesOfJobs = [], ...rest }: ResultPlace): Promise<void> {
-    await this.#turns.run(async () => {
+    await this.#queue.run(async () => {
       const before = (await this.get([place])).get(place)
       const value: ResultPlace = {
         ...before,

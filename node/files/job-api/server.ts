@@ -130,7 +130,7 @@ export class JobApiServer {
       const found = this.#routes.find(({ route: { prefix } }) => path === prefix || path.startsWith(`${prefix}/`))
       if (found === undefined) throw new JobApiRefusal(404, `nothing is at ${JSON.stringify(path)}`)
       this.usedRoutes.add(found.route.prefix)
-      await this.#inTurn(found, gone.signal, async () => await found.route.handle(request, response))
+      await this.#enqueue(found, gone.signal, async () => await found.route.handle(request, response))
     } catch (error) {
       this.#refuse(request, response, error)
     } finally {
@@ -142,7 +142,7 @@ export class JobApiServer {
    * Does `work` within the limits of the route and of the job API. The route's limit comes first, so that requests that
    * wait for one route do not block the others.
    */
-  async #inTurn({ limit, route }: OpenRoute, gone: AbortSignal, work: () => Promise<void>): Promise<void> {
+  async #enqueue({ limit, route }: OpenRoute, gone: AbortSignal, work: () => Promise<void>): Promise<void> {
     const { waitMs } = this.#bounds
     if (!(await limit.acquire(1, waitMs, gone))) throw tooMany(limit, `to ${route.prefix}`)
     if (!(await this.#requests.acquire(1, waitMs, gone))) {

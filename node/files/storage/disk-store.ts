@@ -12,7 +12,7 @@ import { JobApiRefusal } from '../job-api/route.ts'
 import { keysOf, type StorageEntry, type StorageOp, type StorageVersion } from './entry.ts'
 import { spareDisk, storageClosed, writeBody } from './object-writer.ts'
 import { IndexFile } from './index-file.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 

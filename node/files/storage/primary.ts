@@ -9,7 +9,7 @@ import type { StorageEntry, StorageOp } from './entry.ts'
 import { type Listed, listFolder } from './listing.ts'
 import type { Replicas } from './replicas.ts'
 import { MAX_ENTRIES, type DiskStore } from './disk-store.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 export interface PrimaryStorageOptions {
   store: DiskStore

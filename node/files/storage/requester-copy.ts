@@ -3,7 +3,7 @@
  * makes one: each time that the program reports its progress, and at an interval for a program that never reports. If
  * the provider is lost, a later attempt finds the copy here.
  */
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import { compareVersions, type StorageVersion } from './entry.ts'
@@ -62,7 +62,7 @@ export class RequesterCopies {
   readonly #stopping = new AbortController()
   readonly #unsubscribe: () => void
   /** The copies of a job, and at last their removal. */
-  readonly #work = new Turns()
+  readonly #work = new KeyedQueue()
 
   constructor(options: RequesterCopiesOptions) {
     this.#options = options
@@ -78,7 +78,7 @@ export class RequesterCopies {
 
   /** Resolves once the copies that have begun, and `onEnded`, are done. */
   async settled(job: JobId): Promise<void> {
-    await this.#work.take(job, async () => {})
+    await this.#work.run(job, async () => {})
   }
 
   #onEvent(event: LogEvent): void {
@@ -117,15 +117,15 @@ export class RequesterCopies {
         if ((await this.#copyFrom(peer, job, attempt, state)) === 'all' && state.whole === before) return
       }
     }
-    this.#work.take(job, copyAndConfirm).catch(() => {})
+    this.#work.run(job, copyAndConfirm).catch(() => {})
   }
 
   #onEnded(job: JobId): void {
     clearInterval(this.#timers.get(job))
     this.#timers.delete(job)
-    this.#work.take(job, async () => await this.#options.onEnded?.(job)).catch(() => {})
+    this.#work.run(job, async () => await this.#options.onEnded?.(job)).catch(() => {})
     if (!this.#jobs.delete(job)) return
-    this.#work.take(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
+    this.#work.run(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
   }
 
   #onProgress(job: JobId, event: LogEvent): void {
@@ -137,7 +137,7 @@ export class RequesterCopies {
     const isIdle = known.next === undefined
     known.next = event
     this.#jobs.set(job, known)
-    if (isIdle) this.#work.take(job, async () => await this.#copy(job, known)).catch(() => {})
+    if (isIdle) this.#work.run(job, async () => await this.#copy(job, known)).catch(() => {})
   }
 
   async #copy(job: JobId, state: CopyState): Promise<void> {

@@ -8,7 +8,7 @@ import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import { DiskStore } from './disk-store.ts'
 import { readJson } from '../../core/text/json.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 
@@ -41,7 +41,7 @@ export class StoreRegistry {
   readonly #limits: RetentionLimits
   readonly #open = new Map<JobId, Opened>()
   /** In which the store of a job is opened, closed and deleted. */
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
 
   constructor(dir: string, clock: Clock, limits: RetentionLimits = { maxBytes: Infinity, retentionMs: Infinity }) {
     this.#dir = dir
@@ -51,11 +51,11 @@ export class StoreRegistry {
 
   /** Opens the store of a job. Each `acquire` needs a `release`. */
   async acquire(job: JobId, about: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
-    return await this.#turns.take(job, async () => await this.#acquire(job, about))
+    return await this.#queues.run(job, async () => await this.#acquire(job, about))
   }
 
   async release(job: JobId): Promise<void> {
-    const hasNewSize = await this.#turns.take(job, async () => {
+    const hasNewSize = await this.#queues.run(job, async () => {
       const opened = this.#open.get(job)
       if (opened === undefined || --opened.users > 0) return false
       this.#open.delete(job)
@@ -66,7 +66,7 @@ export class StoreRegistry {
 
   /** Runs `work` with a store if it is here; resolves with undefined otherwise. */
   async withStore<T>(job: JobId, work: (store: DiskStore) => Promise<T>): Promise<T | undefined> {
-    const store = await this.#turns.take(job, async () => {
+    const store = await this.#queues.run(job, async () => {
       const note = await this.note(job)
       return note && (await this.#acquire(job, note))
     })
@@ -85,12 +85,12 @@ export class StoreRegistry {
 
   /** Deletes a store that no attempt will need, unless it is open. */
   async forget(job: JobId): Promise<void> {
-    await this.#turns.take(job, async () => await this.#remove(job))
+    await this.#queues.run(job, async () => await this.#remove(job))
   }
 
   /** Deletes a store unless it is another requester's. Resolves with false if it is open. */
   async erase(job: JobId, requester: PeerId): Promise<boolean> {
-    return await this.#turns.take(job, async () => {
+    return await this.#queues.run(job, async () => {
       if (((await this.note(job))?.requester ?? requester) !== requester) return true
       await this.#remove(job)
       return !this.#open.has(job)
@@ -109,7 +109,7 @@ export class StoreRegistry {
       const isOver = note === undefined || age > Math.min(note.retentionMs, retentionMs)
       if (!isOver) room -= note.bytes ?? 0
       if (!isOver && room >= 0) continue
-      const removing = this.#turns.take(job, async () => {
+      const removing = this.#queues.run(job, async () => {
         // An attempt may have used it since its note was read.
         if ((await this.note(job))?.usedAt === note?.usedAt) await this.#remove(job)
       })

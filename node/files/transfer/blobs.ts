@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Blob, Digest, JobId } from '../../../protocol/messages/messages.ts'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
@@ -34,10 +34,10 @@ export class BlobStore {
   #section: Section
   #owners = new Map<Digest, Map<string, Owned>>()
   /**
-   * One turn for each digest: while one owner adds a file, another may be the last to drop it. Downloads take a turn
-   * for digest and owner.
+   * One queue for each digest: while one owner adds a file, another may be the last to drop it. Downloads are queued
+   * by digest and owner.
    */
-  #turns = new Turns()
+  #queues = new KeyedQueue()
 
   constructor(dir: string, section: Section) {
     this.dir = dir
@@ -79,7 +79,7 @@ export class BlobStore {
 
   /** Moves a file into the store. The caller knows its digest. */
   async adopt(file: string, blob: Blob, owner: string, wallMs: number): Promise<void> {
-    await this.#turns.take(blob.sha256, async () => {
+    await this.#queues.run(blob.sha256, async () => {
       await moveIntoPlace(file, this.path(blob.sha256))
       await this.#own(blob, owner, wallMs)
     })
@@ -91,7 +91,7 @@ export class BlobStore {
    * resolves, so its holders may delete theirs.
    */
   async obtain(blob: Blob, owner: string, wallMs: number, fetch: (part: string) => Promise<void>): Promise<void> {
-    await this.#turns.take(`${blob.sha256} ${owner}`, async () => {
+    await this.#queues.run(`${blob.sha256} ${owner}`, async () => {
       if (this.sizeOf(blob.sha256, owner) !== undefined) return
       const part = join(this.dir, `${blob.sha256}.${owner.replaceAll('/', '.')}.part`)
       await fetch(part)
@@ -103,7 +103,7 @@ export class BlobStore {
   async copyIn(file: string, owner: string, wallMs: number): Promise<Blob> {
     const blob = { sha256: await digestOfFile(file), sizeBytes: (await stat(file)).size }
     const path = this.path(blob.sha256)
-    await this.#turns.take(blob.sha256, async () => {
+    await this.#queues.run(blob.sha256, async () => {
       await link(file, path).catch(async (error: NodeJS.ErrnoException) => {
         if (error.code !== 'EEXIST') await copyFile(file, path)
       })
@@ -135,7 +135,7 @@ export class BlobStore {
     for (const name of await readdir(this.dir)) {
       const isPart = name.endsWith(`.${owner.replaceAll('/', '.')}.part`)
       if (!isPart && !DIGEST_PATTERN.test(name)) continue
-      await this.#turns.take(name, async () => {
+      await this.#queues.run(name, async () => {
         if (!this.#owners.has(name)) await rm(join(this.dir, name), { force: true })
       })
     }
@@ -156,7 +156,7 @@ export class BlobStore {
   }
 
   async #drop(sha256: Digest, owner: string): Promise<void> {
-    await this.#turns.take(sha256, async () => {
+    await this.#queues.run(sha256, async () => {
       const owners = this.#owners.get(sha256)
       owners?.delete(owner)
       if (owners?.size === 0) {

@@ -18,7 +18,7 @@ import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog, type Provider } from './output-folder.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -65,7 +65,7 @@ export class Collector {
   /** The digests of logs that are in their place, of jobs whose files are asked for again and again. */
   #placedLogs = new Map<JobId, string>()
   /** A late result can arrive while the log is being copied. */
-  #logCopies = new Turns()
+  #logCopies = new KeyedQueue()
   #stopping = new AbortController()
 
   constructor(options: CollectorOptions) {
@@ -206,7 +206,7 @@ export class Collector {
   /** Copies the log into the result's folder. When it is fetched again, it keeps the name that it got there. */
   async copyLog(job: JobId, outputs: readonly Provider[]): Promise<void> {
     const { files } = this.#options
-    await this.#logCopies.take(job, async () => {
+    await this.#logCopies.run(job, async () => {
       const record = files.get(job)
       if (record !== undefined) await this.#copyLog(files.logFile(job), record, outputs)
     })

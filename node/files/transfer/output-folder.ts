@@ -3,7 +3,7 @@ import { constants, cp, lstat, open, rm } from 'node:fs/promises'
 import { join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
 import { joinLeftBehind } from '../../core/text/left-behind.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import { LOG_NAME } from './job-files.ts'
 import { copyLogFile } from './log-marks.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
@@ -143,8 +143,8 @@ async function exists(path: string): Promise<boolean> {
   return (await lstat(path).catch(() => undefined)) !== undefined
 }
 
-/** A turn for each temporary folder: results of two jobs may go into the same place. */
-const turns = new Turns()
+/** A queue for each temporary folder: results of two jobs may go into the same place. */
+const queues = new KeyedQueue()
 
 /** An output that was unpacked. */
 export interface FreshOutput {
@@ -196,7 +196,7 @@ export async function fillFresh<T extends object>(
 ): Promise<T & { folder: string }> {
   checkGranted(parent, 'write', '; if it was deleted, run `swarm job result JOB --output DIR`')
   const partial = join(parent, `.${name}.unpacking`)
-  return await turns.take(partial, async () => {
+  return await queues.run(partial, async () => {
     await makeFolder(parent)
     let folder = join(parent, nthName(first, name))
     for (let next = first + 1; await exists(folder); next++) folder = join(parent, nthName(next, name))

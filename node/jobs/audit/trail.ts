@@ -9,7 +9,7 @@ import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import type { Job } from '../../../protocol/requester/job.ts'
 import type { Clock } from '../../core/clock.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
 import type { JournalPort } from '../../network/interpreter/interpreter.ts'
 import { type TrailEntry, withJob } from './entry.ts'
@@ -33,7 +33,7 @@ export class Trail {
   readonly #section: Section
   readonly #files: Pick<JobFiles, 'get'>
   readonly #clock: Clock
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
   readonly #writes = new Set<Promise<void>>()
 
   constructor(section: Section, files: Pick<JobFiles, 'get'>, clock: Clock) {
@@ -109,7 +109,7 @@ export class Trail {
 
   /** Resolves once the change is on disk. Entries without holders are not stored. */
   async update(job: JobId, change: (entry: TrailEntry | undefined) => TrailEntry | undefined): Promise<void> {
-    const write = this.#turns.take(job, async () => {
+    const write = this.#queues.run(job, async () => {
       const before = await this.get(job)
       const entry = change(before)
       if (entry !== undefined && entry.holders.length > 0 && JSON.stringify(entry) !== JSON.stringify(before))

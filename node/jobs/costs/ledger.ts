@@ -7,7 +7,7 @@
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { Job } from '../../../protocol/requester/job.ts'
 import type { Section } from '../../core/store/database.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { type Cost, jobCost, sumCosts } from './job-cost.ts'
 import { parentNoteKey, parentOfAccounts } from '../parent.ts'
 import { lastingMs } from './lasting.ts'

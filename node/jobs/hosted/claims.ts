@@ -9,7 +9,7 @@
 import type { Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { RequestedJob } from '../../../protocol/provider/redact.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 const LISTS = ['leases', 'data', 'kept', 'requirements', 'locks', 'environmentDirs', 'overlaps'] as const
 

@@ -4,7 +4,7 @@
  */
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import type { HostUser } from '../../files/web/host-policy.ts'
 import type { HostTraffic } from '../../core/usage/web-meter.ts'
 import { DAY_MS } from '../../core/text/duration.ts'

@@ -9,7 +9,7 @@ import type { LogEvent } from '../../core/events/events.ts'
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import type { UsedResources } from '../../lease/work/parts/usage.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import type { HostedJobSchema } from './schema.ts'
 
 /** One lease of somebody else's job, or of this node's own. */

@@ -1,6 +1,6 @@
 /** Limits how many machines are dialed at once, so that the dials of jobs do not have to wait. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 export class DialQueue {
   readonly #lanes: Queue[]

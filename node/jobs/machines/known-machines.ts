@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { type KnownMachine, KnownMachineSchema, type Report } from '../machine-schema.ts'
 
 /** Beyond this, the machine with the oldest contact is forgotten. */

@@ -14,7 +14,7 @@ import type { Journal } from '../../core/store/journal.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import { RECEIPTS_PER_SLICE, ReceiptTimes, timeKey } from './times.ts'
 import { verifyReceipt, type VerifyOptions } from './verify.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 /** A receipt as the protocol knows it. */
 export interface KnownReceipt {

@@ -12,7 +12,7 @@ import { archiveOwner } from '../../files/transfer/blobs.ts'
 import { isResultOwner, resultOwner } from '../../files/transfer/output-fetcher.ts'
 import { expireSetupResults } from '../../lease/environment/layers/setup-results.ts'
 import type { NodeParts } from './parts.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 const SWEEP_INTERVAL_MS = 600_000
 /** Younger blobs are left alone, because a blob is written shortly before the record that refers to it. */

@@ -8,7 +8,7 @@ import { isOriginal } from '../../../protocol/messages/roster.ts'
 import { gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { checkedOutcome } from '../../../protocol/requester/running/sync.ts'
 import { CALL_FOLDER } from '../../lease/image/calls.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { Buckets } from '../../files/buckets/buckets.ts'
 import type { Location } from '../../files/buckets/logins.ts'
@@ -38,7 +38,7 @@ export function pendingUpload(location: Location): ResultUpload {
 
 export class ResultUploads {
   readonly #options: ResultUploadsOptions
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
   readonly #stopping = new AbortController()
 
   constructor(options: ResultUploadsOptions) {
@@ -88,13 +88,13 @@ export class ResultUploads {
 
   /** Resolves when no upload of this job is running. */
   async settled(job: JobId): Promise<void> {
-    await this.#turns.take(job, async () => {})
+    await this.#queues.run(job, async () => {})
   }
 
   /** Reports a failed upload in `problem` instead of rejecting. */
   async upload(job: JobId, { url, endpoint }: Location, rows: Rows): Promise<ResultUpload> {
     const { files } = this.#options
-    return await this.#turns.take(job, async () => {
+    return await this.#queues.run(job, async () => {
       const upload = await this.#send(job, { url, endpoint }, rows).catch(
         ({ message }: Error): ResultUpload => ({ url, endpoint, problem: message || 'the upload failed' })
       )

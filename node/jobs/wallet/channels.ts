@@ -13,7 +13,7 @@ import { CHAINS } from '../../core/chain/chains.ts'
 import { ChainErrorCode } from '../../core/chain/errors.ts'
 import { type ChainClient, checksummed, isAnonymous, isSameChannel, type SearchCursor } from '../../core/chain/index.ts'
 import { given } from '../../core/given.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import type { EmitTo, ReportTo } from '../../network/interpreter/world.ts'
 import { type KnownChannel, type Saved, writeSaved } from './files.ts'
 import type { WalletChannel } from './schema.ts'
@@ -47,7 +47,7 @@ export class Channels {
   readonly currency: Currency
   /** How the last search for channels ended. */
   lastSearch: Search | undefined
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
 
   constructor(options: WalletOptions, client: ChainClient, saved: Saved) {
     this.options = options
@@ -122,12 +122,12 @@ export class Channels {
   }
 
   async read(channel: Channel): Promise<void> {
-    await this.#turns.take(channelKey(channel), async () => this.#note(channel, await this.client.read(channel)))
+    await this.#queues.run(channelKey(channel), async () => this.#note(channel, await this.client.read(channel)))
   }
 
   /** Reads wait for a change of the balance, so that no lease starts on a deposit that is about to leave. */
   async change<T>(channel: Channel, work: () => Promise<T>): Promise<T> {
-    return await this.#turns.take(channelKey(channel), async () => {
+    return await this.#queues.run(channelKey(channel), async () => {
       const result = await work()
       this.#note(channel, await this.client.read(channel))
       return result

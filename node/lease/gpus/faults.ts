@@ -6,7 +6,7 @@ import { parseMinor } from '../../machine/privileged/gpu/gpu-proc.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
 import { KernelLog } from './kernel-log.ts'
 import { faultOf, parseXid, pciKey } from './xid.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 /** The hardware of a GPU has failed. */
 export interface GpuFault {

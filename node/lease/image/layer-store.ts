@@ -16,7 +16,7 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { SharedWork } from '../../core/shared-work.ts'
 import { readJson } from '../../core/text/json.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { emptyTrash, removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { MissingTargets } from './hard-links.ts'
@@ -27,7 +27,7 @@ const LINGER_MS = 5_000
 /** More would only wait for the disk and the processor. */
 const UNPACKED_AT_ONCE = 3
 /** The longest that a timer can have. A job has deadlines of its own. */
-const TURN_MS = 2 ** 31 - 1
+const SLOT_WAIT_MS = 2 ** 31 - 1
 /** Packages usually unpack to less than this many times their size. */
 const USUAL_RATIO = 3
 /** No honest packages unpack to more than this, unless they are small. */
@@ -69,7 +69,7 @@ export class LayerStore {
   readonly #images = new Map<Digest, StoredImage>()
   readonly #unpacking = new SharedWork<void>(LINGER_MS)
   readonly #changes = new Queue()
-  readonly #turns = new Semaphore(UNPACKED_AT_ONCE)
+  readonly #slots = new Semaphore(UNPACKED_AT_ONCE)
   /** The keys that each holder uses or waits for. */
   readonly #held = new Map<string, Set<string>>()
   readonly #lastRuns = new Map<string, Promise<void>>()
@@ -261,10 +261,10 @@ export class LayerStore {
   async #unpack(key: string, layer: PackedLayer | PackedPackages, signal: AbortSignal): Promise<void> {
     const run = Promise.allSettled([this.#lastRuns.get(key)]).then(async () => {
       if (this.#layers.has(key)) return
-      // Packages are unpacked as they arrive, and would keep a turn for as long as a slow line takes.
+      // Packages are unpacked as they arrive, and would hold a slot for as long as a slow download takes.
       if (!('file' in layer)) return await this.#unpackNow(key, layer, signal)
-      if (!(await this.#turns.acquire(1, TURN_MS, signal))) throw signal.reason
-      await this.#unpackNow(key, layer, signal).finally(() => this.#turns.release())
+      if (!(await this.#slots.acquire(1, SLOT_WAIT_MS, signal))) throw signal.reason
+      await this.#unpackNow(key, layer, signal).finally(() => this.#slots.release())
     })
     this.#lastRuns.set(key, run)
     await run.finally(() => this.#lastRuns.get(key) === run && this.#lastRuns.delete(key))

@@ -9,7 +9,7 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { LiveLog } from '../../files/transfer/live-log.ts'
 import { markAsStderr, StreamSplitter } from '../../files/transfer/log-marks.ts'
 import { LineSplitter } from './tail.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 /** A member with its rank, which is its place in the signed list, and its address in the mesh. */
 export interface RankMember {

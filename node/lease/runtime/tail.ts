@@ -1,7 +1,7 @@
 /** Follows a growing host file. A new line arrives about 1 ms after it was written. */
 import { open } from 'node:fs/promises'
 import { watchFile } from '../../core/disk/watch-file.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 const CHUNK_BYTES = 64 * 1024
 /** Longer lines are cut into several. */

@@ -16,7 +16,7 @@ import { type JobRecord, Records } from './record.ts'
 import { emptyTrash } from './host/remove-folder.ts'
 import { startBuild } from './sandbox/build.ts'
 import { findJobs, killOrphanedTools, removeFiles, teardown, trashOf } from './teardown.ts'
-import { Queue, Turns } from './turns.ts'
+import { Queue, KeyedQueue } from './queues.ts'
 import type { BuildSpec, NetworkSpec, SandboxProcess } from './verbs.ts'
 
 /** Options of `createPrivileged`. */
@@ -46,7 +46,7 @@ export class Jobs implements JobHost {
   readonly #jobs = new Map<JobName, Job>()
   readonly #ready: ReadyNetworks
   /** The verbs of one job run one after the other, so that a teardown never meets a half-made network. */
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
   #cgroups: Cgroups | undefined
   #device: Promise<DeviceKind> | undefined
 
@@ -85,12 +85,12 @@ export class Jobs implements JobHost {
   }
 
   /** Does something with a job once all earlier work on it has ended. */
-  inTurn<T>(name: JobName, work: (job: Job) => Promise<T>): Promise<T> {
-    return this.#turn(name, async () => await work(this.get(name)))
+  enqueue<T>(name: JobName, work: (job: Job) => Promise<T>): Promise<T> {
+    return this.#enqueueWithNames(name, async () => await work(this.get(name)))
   }
 
   async createNetwork(spec: NetworkSpec): Promise<void> {
-    await this.#turn(spec.name, async (names) => {
+    await this.#enqueueWithNames(spec.name, async (names) => {
       if (this.#jobs.has(spec.name)) return
       const ready = this.#ready.take()
       const device = ready?.record.device ?? (await this.#deviceKind())
@@ -128,7 +128,7 @@ export class Jobs implements JobHost {
 
   /** Starts a build, which is removed like a job. */
   build(spec: BuildSpec): Promise<SandboxProcess> {
-    return this.#turn(spec.name, async (names) => {
+    return this.#enqueueWithNames(spec.name, async (names) => {
       if (this.#jobs.has(spec.name)) throw new PrivilegedError('bad-argument', `${spec.name} is the name of a job`)
       const uid = uidOf(this.#owner, spec.name, this.records.uids())
       await this.records.write({ owner: this.#owner, name: spec.name, uid, listenPort: 0, device: 'kernel' })
@@ -137,7 +137,7 @@ export class Jobs implements JobHost {
   }
 
   async destroy(name: JobName): Promise<void> {
-    await this.#turn(name, async (names) => {
+    await this.#enqueueWithNames(name, async (names) => {
       // If this fails, the teardown removes the network with everything else.
       const isReturned = await this.#returnNetwork(name).catch(() => false)
       await (isReturned ? removeFiles(names, this.records) : this.#teardown(names))
@@ -197,9 +197,9 @@ export class Jobs implements JobHost {
     return namesOf(this.#owner, name, this.#stateDir)
   }
 
-  async #turn<T>(name: JobName, action: (names: Names) => Promise<T>): Promise<T> {
+  async #enqueueWithNames<T>(name: JobName, action: (names: Names) => Promise<T>): Promise<T> {
     const names = this.#names(name)
-    return await this.#turns.take(name, () => action(names))
+    return await this.#queues.run(name, () => action(names))
   }
 
   #deviceKind(): Promise<DeviceKind> {

@@ -43,37 +43,36 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     keepReady: (count) => jobs.keepReady(count),
     assignAddresses(name, cidrs) {
       cidrs.forEach(checkCidr)
-      // The turn ends as soon as this has begun. Peers can be set meanwhile, because the device needs no addresses for
-      // that.
-      const started = jobs.inTurn(name, async (job) => ({ joined: job.join(cidrs) }))
+      // The job's queue does not wait for the join. Peers can be set meanwhile, because that needs no addresses.
+      const started = jobs.enqueue(name, async (job) => ({ joined: job.join(cidrs) }))
       return started.then(async ({ joined }) => await joined)
     },
     setPeers(name, peers) {
       checkPeers(peers)
-      return jobs.inTurn(name, (job) => job.tunnel.setPeers(peers))
+      return jobs.enqueue(name, (job) => job.tunnel.setPeers(peers))
     },
     peerStats: async (name) => await jobs.get(name).tunnel.stats(),
     openPaths(name, probePort) {
       checkProbePort(policy, probePort)
-      return jobs.inTurn(name, (job) => {
+      return jobs.enqueue(name, (job) => {
         checkMeshPort(policy, job.record.listenPort)
         return job.tunnel.openPaths(probePort)
       })
     },
     async switchPath(name, publicKey, path) {
       checkPath(path)
-      const hasNewEndpoint = await jobs.inTurn(name, (job) => job.tunnel.switchPath(publicKey, path))
+      const hasNewEndpoint = await jobs.enqueue(name, (job) => job.tunnel.switchPath(publicKey, path))
       if (!hasNewEndpoint) return
-      const repeat = (): Promise<void> => jobs.inTurn(name, (job) => job.tunnel.repeatEndpoint(publicKey))
+      const repeat = (): Promise<void> => jobs.enqueue(name, (job) => job.tunnel.repeatEndpoint(publicKey))
       for (const ms of REPEAT_ENDPOINT_MS) setTimeout(() => void repeat().catch(() => {}), ms).unref()
     },
     setMtu(name, mtu) {
       checkMtu(mtu)
-      return jobs.inTurn(name, (job) => job.tunnel.setMtu(mtu))
+      return jobs.enqueue(name, (job) => job.tunnel.setMtu(mtu))
     },
     routeStreams(name, addresses, open) {
       addresses.forEach(checkHost)
-      return jobs.inTurn(name, (job) => job.routeStreams(addresses, open))
+      return jobs.enqueue(name, (job) => job.routeStreams(addresses, open))
     },
 
     relay(pair, totalBytesPerSecond) {
@@ -86,13 +85,13 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
 
     egressMissing: () => egress.missing(),
     openEgress: (name) =>
-      jobs.inTurn(name, async (job) => {
+      jobs.enqueue(name, async (job) => {
         await egress.require()
         return await job.openEgress()
       }),
     forbidAddresses(name, addresses) {
       addresses.forEach(checkHost)
-      return jobs.inTurn(name, (job) => job.forbidAddresses(addresses))
+      return jobs.enqueue(name, (job) => job.forbidAddresses(addresses))
     },
     egressUsage: async (name) => await jobs.get(name).egressUsage(),
 
@@ -100,7 +99,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     powerProblem: (limit) => power.problem(limit),
     limitPower: (name, limits) => power.limit(name, limits),
 
-    createSandbox: (spec) => jobs.inTurn(spec.name, (job) => job.createSandbox(spec)),
+    createSandbox: (spec) => jobs.enqueue(spec.name, (job) => job.createSandbox(spec)),
     exec: async (name, spec) => await jobs.get(name).exec(spec),
     async connect(name, port, host = '127.0.0.1', from) {
       checkHost(host)
@@ -112,16 +111,16 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
       return await jobs.get(name).connector().listen(host, port)
     },
 
-    attach: (name, hostDir, inside) => jobs.inTurn(name, (job) => job.attach(hostDir, inside)),
-    attachVenv: (name, ...rest) => jobs.inTurn(name, (job) => job.attachVenv(...rest)),
+    attach: (name, hostDir, inside) => jobs.enqueue(name, (job) => job.attach(hostDir, inside)),
+    attachVenv: (name, ...rest) => jobs.enqueue(name, (job) => job.attachVenv(...rest)),
     makeGate: async (name, sandbox, events) => await jobs.get(name).makeGate(sandbox, events),
-    attachWork: (name) => jobs.inTurn(name, (job) => job.attachWork()),
-    attachImage: (name, image) => jobs.inTurn(name, (job) => job.attachImage(image)),
-    attachVolume: (name, hostDir, path) => jobs.inTurn(name, (job) => job.attachVolume(hostDir, path)),
-    attachPackages: (name, packages) => jobs.inTurn(name, (job) => job.attachPackages(packages)),
+    attachWork: (name) => jobs.enqueue(name, (job) => job.attachWork()),
+    attachImage: (name, image) => jobs.enqueue(name, (job) => job.attachImage(image)),
+    attachVolume: (name, hostDir, path) => jobs.enqueue(name, (job) => job.attachVolume(hostDir, path)),
+    attachPackages: (name, packages) => jobs.enqueue(name, (job) => job.attachPackages(packages)),
     build: (spec) => jobs.build(spec),
 
-    nameHosts: (name, hosts) => jobs.inTurn(name, async ({ names }) => writeHosts(names, hosts)),
+    nameHosts: (name, hosts) => jobs.enqueue(name, async ({ names }) => writeHosts(names, hosts)),
     oomKills: async (name) => jobs.cgroups.oomKills(jobs.get(name).names.cgroup),
     guardMemory: (name, reservation) => guard.watch(name, jobs.get(name).names.cgroup, reservation),
     usage: async (name) => jobs.get(name).usage(),

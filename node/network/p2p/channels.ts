@@ -10,7 +10,7 @@ import { readFrames, sendFrame, WINDOW_BYTES } from './frames.ts'
 import type { Limiter } from './limiter.ts'
 import type { Channel, Verdict } from './p2p.ts'
 import { pause } from '../../core/waiting.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 export const CHANNEL_PROTOCOLS: Readonly<Record<Channel, string>> = Object.freeze({
   market: '/swarm/market/1.0.0',

@@ -17,7 +17,7 @@ import type { RelaySide } from '../../machine/privileged/verbs.ts'
 import { type Gang, Gangs, Refusal } from './gangs.ts'
 import { type PortSource, type RelayEnd, RelayPort } from './ports.ts'
 import { COOKIE_BYTES, decodeRequest, encodeAnswer, type RelayAnswer } from './wire.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import type { RelayUsageSchema } from '../schema.ts'
 
 const MAX_PAIRS = 256

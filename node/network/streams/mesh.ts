@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { pause } from '../../core/waiting.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { PairView } from '../paths/view.ts'

@@ -19,7 +19,7 @@ import type { JobName } from '../../machine/privileged/names.ts'
 import { LegacyConnector, ProbingConnector, type Connector } from './connectors.ts'
 import { type Endpoint, kindOf, vetEndpoints, type Vetting } from './endpoints.ts'
 import { pollMs, Sessions } from './sessions.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 
 /** The virtual IP of the Ray head in every job. It is routed to whichever member runs the head. */
 export const HEAD_ADDRESS = '100.64.255.1'

@@ -1,6 +1,6 @@
 /** The state of an entry. It is on the disk before anybody sees it, so a restart never shows an earlier one. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import type { WorkloadFolder, PackedProgram } from './workload-folder.ts'
 
 const RETRY_MS = 1_000

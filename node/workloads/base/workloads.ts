@@ -6,7 +6,7 @@ import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Changes } from '../../core/changes.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { Turns } from '../../core/turns.ts'
+import { KeyedQueue } from '../../core/queues.ts'
 import { WorkloadFolder, PROGRAM_NAME } from './workload-folder.ts'
 import type { WorkloadKind } from './errors.ts'
 import type { ProgramJob } from './program-job.ts'
@@ -26,7 +26,7 @@ export abstract class Workloads<E extends Workload, State> {
   protected readonly root: string
   readonly #entries = new Map<string, E>()
   /** Requests for one name come one after the other. */
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
   #opening: Promise<void> | undefined
   #isClosed = false
 
@@ -79,8 +79,8 @@ export abstract class Workloads<E extends Workload, State> {
     const prepared = this.prepare()
     await prepared.catch(() => {})
     for (const name of await this.folders())
-      await this.#turns
-        .take(name, async () => {
+      await this.#queues
+        .run(name, async () => {
           const state = this.#entries.has(name) ? undefined : await this.folder(name).read()
           if (state !== undefined) await this.reopen(state)
         })
@@ -97,7 +97,7 @@ export abstract class Workloads<E extends Workload, State> {
   /** Handles a request for this name after all earlier ones. */
   protected async take<T>(name: string, request: () => Promise<T>): Promise<T> {
     await this.opened()
-    return await this.#turns.take(name, request)
+    return await this.#queues.run(name, request)
   }
 
   /** Looks after an entry from now on. @throws NodeError stopping */

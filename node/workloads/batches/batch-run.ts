@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Semaphore } from '../../core/semaphore.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { type ClientFiles, nowS } from '../client-files/client-files.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import type { Workload } from '../base/workloads.ts'

@@ -1,6 +1,6 @@
 /** Asks one line until it has a result. A lost replica costs it nothing, and a question that ends replicas is found out. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import { errorBody } from '../base/api-errors.ts'
 import { isFull } from '../base/replicas/connections.ts'

@@ -1,7 +1,7 @@
 /** Runs steps: starts each once those are done that it needs, and repeats one whose result is lost before it was read. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { nextSteps, StepPhase } from '../../../protocol/steps/order.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { ResultGoneError } from '../../files/data/errors.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { isStopping } from '../base/errors.ts'
@@ -45,7 +45,7 @@ export class StepRun implements Run<StepsView> {
   readonly #state: SavedState<StepsSetup>
   readonly #left = Promise.withResolvers<void>()
   readonly #leaving = new AbortController()
-  readonly #turns = new Queue()
+  readonly #queue = new Queue()
   readonly #following = new Set<Promise<void>>()
   /** Begins with the time, so that it also grows when the node is restarted. */
   #version = Date.now()
@@ -81,7 +81,7 @@ export class StepRun implements Run<StepsView> {
   }
 
   async stop(): Promise<void> {
-    await this.#turns.run(async () => {
+    await this.#queue.run(async () => {
       const running = this.setup.steps.filter(({ phase }) => phase === StepPhase.running)
       await this.#state.change((state) => ({
         ...state,
@@ -99,7 +99,7 @@ export class StepRun implements Run<StepsView> {
   async leave(): Promise<void> {
     this.#leaving.abort()
     await Promise.all(this.#following)
-    await this.#turns.idle()
+    await this.#queue.idle()
     await this.#state.close()
     this.#left.resolve()
   }
@@ -126,7 +126,7 @@ export class StepRun implements Run<StepsView> {
 
   /** Starts what can start, and gives up what cannot matter any more. */
   async #advance(): Promise<void> {
-    await this.#turns.run(async () => {
+    await this.#queue.run(async () => {
       if (this.#leaving.signal.aborted || this.setup.end !== undefined) return
       const { steps } = this.setup
       const next = nextSteps(

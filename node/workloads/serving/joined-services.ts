@@ -1,6 +1,6 @@
 /** The services that other nodes have invited this one to use. They are at the same address as those of this node. */
 import type { SwarmNode } from '../../jobs/node.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { PROGRAM_NAME } from '../base/workload-folder.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'

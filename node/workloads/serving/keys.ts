@@ -1,6 +1,6 @@
 /** The keys with which other people use services of this node. */
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
 import { Guest, type KeyPlan, type KeyRecord } from './guest.ts'

@@ -3,7 +3,7 @@ import { plainPoint } from '../../../protocol/tune/searcher.ts'
 import type { Params } from '../../../protocol/tune/space.ts'
 import type { Study, StudyPlan, Trial } from '../../../protocol/tune/study.ts'
 import { isOver } from '../../../protocol/tune/trial-phases.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import type { Searcher } from './optuna.ts'
 
 export interface SearcherQueueOptions {

@@ -16,7 +16,7 @@ import {
 } from '../../../protocol/tune/study.ts'
 import { hasJob, isOver } from '../../../protocol/tune/trial-phases.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
-import { Queue } from '../../core/turns.ts'
+import { Queue } from '../../core/queues.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { isChangedData } from '../../files/data/errors.ts'
 import { isStopping } from '../base/errors.ts'

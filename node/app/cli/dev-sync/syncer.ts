@@ -1,7 +1,7 @@
 /** Keeps one session in sync for as long as it runs, across lost connections and providers. */
 import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Queue } from '../../../core/turns.ts'
+import { Queue } from '../../../core/queues.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { attach } from '../../http/attach-client.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'

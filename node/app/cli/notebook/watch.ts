@@ -1,5 +1,5 @@
 /** Stays with a notebook: opens its page once it runs, and asks after Ctrl+C whether it shall end. */
-import { Queue } from '../../../core/turns.ts'
+import { Queue } from '../../../core/queues.ts'
 import { answer } from '../../http/client.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { printHowToReturn } from '../../connection/background-work.ts'

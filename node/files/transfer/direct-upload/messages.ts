@@ -4,7 +4,7 @@
  */
 import * as z from 'zod'
 import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../../protocol/limits.ts'
-import { Queue } from '../../../core/turns.ts'
+import { Queue } from '../../../core/queues.ts'
 import { ARCHIVE_LIMITS, MAX_PATH_BYTES } from '../../archive/limits.ts'
 import { guard } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'

@@ -3,7 +3,7 @@ import type { Digest, PeerId } from '../../../../protocol/messages/messages.ts'
 import { unerasedLeases, whyNotErasable } from '../../../../protocol/provider/erase.ts'
 import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
 import { Slots } from '../../../core/slots.ts'
-import { Queue } from '../../../core/turns.ts'
+import { Queue } from '../../../core/queues.ts'
 import { within } from '../../../core/waiting.ts'
 import {
   type ForgetScope,

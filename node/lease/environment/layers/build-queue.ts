@@ -6,7 +6,7 @@ import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isAlive, withFileLock } from '../../../core/disk/file-lock.ts'
 import { unlessAborted } from '../../../core/shared-work.ts'
-import { Queue } from '../../../core/turns.ts'
+import { Queue } from '../../../core/queues.ts'
 
 /** A queue for one kind of work. */
 export class BuildQueue {

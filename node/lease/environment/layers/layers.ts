@@ -203,13 +203,13 @@ export class Layers {
     const build = async (): Promise<void> => {
       if ((await this.#index.stampOf(lock)) === undefined) await this.#build(lock, want, emit, signal)
     }
-    const inTurn = async (): Promise<void> => {
+    const enqueue = async (): Promise<void> => {
       const running = this.#queue.run(key, build, signal, () => onWait('queued behind other builds'))
       this.#options.onChange()
       await running.finally(() => this.#options.onChange())
     }
     const file = join(this.#index.dir, `${key}.lock`)
-    await withFileLock(file, inTurn, (pid) => onWait(`another process (${pid}) is building it`), signal)
+    await withFileLock(file, enqueue, (pid) => onWait(`another process (${pid}) is building it`), signal)
     this.#timer.reset()
   }
 

@@ -1,6 +1,6 @@
 /** Whether jobs can reach the internet from this host now. Owners switch firewalls and VPNs on and off while a node runs. */
 import { PrivilegedError } from '../error.ts'
-import { Queue } from '../turns.ts'
+import { Queue } from '../queues.ts'
 import { checkEgress, routes } from './egress.ts'
 import { allowCommands, mayDrop, readFirewall } from './firewall.ts'
 import { droppedTraffic, fullTunnel, sweepProbes, type Traffic } from './probe.ts'

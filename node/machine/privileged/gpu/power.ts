@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import { TOOL_ENVIRONMENT } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { replaceFile } from '../host/replace-file.ts'
-import { Queue } from '../turns.ts'
+import { Queue } from '../queues.ts'
 import { runSmi } from './smi.ts'
 import type { PowerLimit } from '../verbs.ts'
 import type { JobName } from '../names.ts'
@@ -44,7 +44,7 @@ export class PowerLimits {
   limit(job: JobName, limits: readonly PowerLimit[]): Promise<void> {
     const isOver = (jobs: JobName[], gpu: string): boolean =>
       jobs.includes(job) && !limits.some((each) => each.gpu === gpu)
-    return this.#turn(async (changed) => {
+    return this.#enqueue(async (changed) => {
       // A job that begins has had none. It must not wait for a GPU that did not answer when another job ended.
       if (Object.entries(changed).some(([gpu, { jobs }]) => isOver(jobs, gpu)))
         await this.#release(changed, (jobs, gpu) => (isOver(jobs, gpu) ? jobs.filter((each) => each !== job) : jobs))
@@ -81,7 +81,7 @@ export class PowerLimits {
   }
 
   #giveBack(remaining: (jobs: JobName[]) => JobName[]): Promise<void> {
-    return this.#turn(async (changed) => await this.#release(changed, remaining))
+    return this.#enqueue(async (changed) => await this.#release(changed, remaining))
   }
 
   async #release(changed: ChangedLimits, remaining: (jobs: JobName[], gpu: string) => JobName[]): Promise<void> {
@@ -121,7 +121,7 @@ export class PowerLimits {
     throw new PrivilegedError('power-limit', `the power limit of ${gpu} stays at ${limitW} W: ${why}`)
   }
 
-  #turn(action: (changed: ChangedLimits) => Promise<void>): Promise<void> {
+  #enqueue(action: (changed: ChangedLimits) => Promise<void>): Promise<void> {
     return this.#queue.run(async () => await action(await readLimits(this.#file)))
   }
 

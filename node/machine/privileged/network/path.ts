@@ -25,7 +25,7 @@ import {
   tableText,
   VIRTUAL_PORT
 } from './path-rules.ts'
-import { Turns } from '../turns.ts'
+import { KeyedQueue } from '../queues.ts'
 import type { TunnelPath } from '../verbs.ts'
 
 /**
@@ -52,7 +52,7 @@ export class Paths {
   readonly #port: number
   readonly #nft: (script: string) => Promise<void>
   readonly #numbers = new Map<string, number>()
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
   #rules: PathRules | undefined
   #loaded: JobPaths = { peers: new Map(), isStrict: false }
   /** The addresses of this host for which the paths were loaded. */
@@ -90,14 +90,14 @@ export class Paths {
   async apply(paths: JobPaths): Promise<void> {
     if (this.#rules === undefined && paths.peers.size === 0) return
     for (const [key, path] of paths.peers) this.endpointOf(key, path)
-    await this.#turns.take('', () => this.#load(paths))
+    await this.#queues.run('', () => this.#load(paths))
   }
 
   /** Removes the rules. */
   async close(): Promise<void> {
     this.abandon()
     if (this.#rules === undefined) return
-    await this.#turns.take('', () => this.#nft(removalText(this.#names)))
+    await this.#queues.run('', () => this.#nft(removalText(this.#names)))
     this.#rules = undefined
   }
 
@@ -120,7 +120,7 @@ export class Paths {
   /** Loads the paths again if the addresses of this host have changed, since the rules contain some of them. */
   #followAddresses(): void {
     if (ownAddresses() === this.#addresses) return
-    void this.#turns.take('', () => this.#load(this.#loaded)).catch(() => {})
+    void this.#queues.run('', () => this.#load(this.#loaded)).catch(() => {})
   }
 
   #virtual(key: string, family: Family): string | undefined {

@@ -11,7 +11,7 @@ import type { NetShell } from './net-shell.ts'
 import { buildNetwork } from './network.ts'
 import { isAlive } from '../host/process-table.ts'
 import type { JobRecord, Records } from '../record.ts'
-import { Queue } from '../turns.ts'
+import { Queue } from '../queues.ts'
 
 /** A network that no job has taken. */
 export interface ReadyNetwork {

@@ -7,7 +7,7 @@ import { findTool, run, runAny } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { HostShell } from './host-shell.ts'
 import type { RelayPair, RelaySide } from '../verbs.ts'
-import { Queue } from '../turns.ts'
+import { Queue } from '../queues.ts'
 
 /**
  * First bytes of datagrams that are for the relay itself and are not passed on: `SWR` and a version. With them a member

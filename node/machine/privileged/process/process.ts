@@ -10,7 +10,7 @@ import { MemoryGuard } from '../eviction.ts'
 import { gpuProblem } from '../gpu/gpu.ts'
 import { checkOwner, type JobName } from '../names.ts'
 import { SharedNetwork } from '../shared-network/shared-network.ts'
-import { Turns } from '../turns.ts'
+import { KeyedQueue } from '../queues.ts'
 import { processCapabilities } from './capabilities.ts'
 import { isBelow, type ProcessHost, type ProcessOptions, probeProcessHost } from './host.ts'
 import { PythonMirrors } from './mirrors.ts'
@@ -51,12 +51,12 @@ export function createProcessSandboxes(options: ProcessOptions): PrivilegedAt<'p
     prepareGpu: gpuProblem,
     powerProblem: async () => 'a power limit needs the full sandbox',
     sandboxRoot: (name) => all.traces.rootOf(name),
-    createSandbox: (spec) => all.inTurn(spec.name, (sandbox) => sandbox.create(spec)),
+    createSandbox: (spec) => all.enqueue(spec.name, (sandbox) => sandbox.create(spec)),
     exec: async (name, spec) => await all.get(name).exec(spec),
-    attach: (name, hostDir, inside) => all.inTurn(name, (sandbox) => sandbox.attach(hostDir, inside)),
-    attachVenv: (name, ...rest) => all.inTurn(name, (sandbox) => sandbox.attachVenv(...rest)),
-    attachWork: (name) => all.inTurn(name, (sandbox) => sandbox.attachWork()),
-    refreshBind: (name, inside) => all.inTurn(name, ({ layout }) => layout.refresh(inside.slice(1))),
+    attach: (name, hostDir, inside) => all.enqueue(name, (sandbox) => sandbox.attach(hostDir, inside)),
+    attachVenv: (name, ...rest) => all.enqueue(name, (sandbox) => sandbox.attachVenv(...rest)),
+    attachWork: (name) => all.enqueue(name, (sandbox) => sandbox.attachWork()),
+    refreshBind: (name, inside) => all.enqueue(name, ({ layout }) => layout.refresh(inside.slice(1))),
     build: (spec) => all.add(spec.name, (sandbox) => sandbox.build(spec)),
     movedFolders: (below) => all.movedFolders(below),
 
@@ -79,7 +79,7 @@ class ProcessSandboxes {
   readonly #options: ProcessOptions
   readonly #pythons: PythonMirrors
   readonly #sandboxes = new Map<JobName, ProcessSandbox>()
-  readonly #turns = new Turns()
+  readonly #queues = new KeyedQueue()
   #host: ProcessHost | undefined
   #keepsMirrors = false
 
@@ -102,13 +102,13 @@ class ProcessSandboxes {
     return this.get(name).network ?? noNetwork(name)
   }
 
-  inTurn<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
-    return this.#turns.take(name, async () => await work(this.get(name)).catch(rethrow))
+  enqueue<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
+    return this.#queues.run(name, async () => await work(this.get(name)).catch(rethrow))
   }
 
-  /** Like `inTurn`, but makes the sandbox's folder first, and removes it if `work` fails. */
+  /** Like `enqueue`, but makes the sandbox's folder first, and removes it if `work` fails. */
   add<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
-    return this.#turns.take(name, async () => {
+    return this.#queues.run(name, async () => {
       const shared = { ...(await this.host()), traces: this.traces, pythons: this.#pythons }
       try {
         if (!this.#sandboxes.has(name)) this.#sandboxes.set(name, new ProcessSandbox(shared, name))
@@ -149,7 +149,7 @@ class ProcessSandboxes {
   async destroy(name: JobName): Promise<void> {
     this.guard.forget(name)
     this.#sandboxes.get(name)?.abort()
-    await this.#turns.take(name, () => this.#remove(name))
+    await this.#queues.run(name, () => this.#remove(name))
     await this.#dropMirrors()
   }
 

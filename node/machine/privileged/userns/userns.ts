@@ -15,7 +15,7 @@ import { HostShell } from '../network/host-shell.ts'
 import { Records } from '../record.ts'
 import { sharedNetworkProblem } from '../shared-network/shared-network.ts'
 import { trashOf } from '../teardown.ts'
-import { Queue, Turns } from '../turns.ts'
+import { Queue, KeyedQueue } from '../queues.ts'
 import type { Capabilities } from '../verbs.ts'
 import { probe } from './probe.ts'
 import { UserJob } from './user-job.ts'
@@ -32,7 +32,7 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     egressQueue: new Queue()
   }
   const jobs = new Map<JobName, UserJob>()
-  const turns = new Turns()
+  const queues = new KeyedQueue()
   let probed: Promise<Capabilities> | undefined
 
   const newJob = (name = randomBytes(5).toString('hex')): UserJob => new UserJob(host, namesOf(owner, name, stateDir))
@@ -46,8 +46,8 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     throw new PrivilegedError('no-network', `job ${name} has no network here: it was not made, or is destroyed`)
   }
 
-  function inTurn<T>(name: JobName, work: (job: UserJob) => Promise<T>): Promise<T> {
-    return turns.take(name, async () => await work(get(name)))
+  function enqueue<T>(name: JobName, work: (job: UserJob) => Promise<T>): Promise<T> {
+    return queues.run(name, async () => await work(get(name)))
   }
 
   async function create<T>(name: JobName, begin: (job: UserJob) => Promise<T>): Promise<T> {
@@ -67,7 +67,7 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
   /** Jobs whose processes may not all be gone yet. No verb but `destroy` finds them. */
   const ending = new Map<JobName, UserJob>()
   const destroy = (name: JobName): Promise<void> =>
-    turns.take(name, async () => {
+    queues.run(name, async () => {
       const job = jobs.get(name) ?? ending.get(name) ?? newJob(name)
       jobs.delete(name)
       ending.set(name, job)
@@ -81,7 +81,7 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     keepReady: (count) => attacher.keepReady(count > 0),
 
     createNetwork: ({ name }) =>
-      turns.take(name, async () => {
+      queues.run(name, async () => {
         if (jobs.has(name)) return
         await create(
           name,
@@ -90,14 +90,14 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
       }),
     assignAddresses(name, cidrs) {
       cidrs.forEach(checkCidr)
-      return inTurn(name, (job) => job.assignAddresses(cidrs))
+      return enqueue(name, (job) => job.assignAddresses(cidrs))
     },
     routeStreams(name, addresses, open) {
       addresses.forEach(checkHost)
-      return inTurn(name, (job) => job.routeStreams(addresses, open))
+      return enqueue(name, (job) => job.routeStreams(addresses, open))
     },
     egressMissing: () => sharedNetworkProblem(stateDir),
-    openEgress: (name) => inTurn(name, (job) => job.useSharedNetwork().then(() => undefined)),
+    openEgress: (name) => enqueue(name, (job) => job.useSharedNetwork().then(() => undefined)),
     async connect(name, port, address = '127.0.0.1', from) {
       checkPort(port)
       checkHost(address)
@@ -109,22 +109,22 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
       checkHost(address)
       return await get(name).listen(address, port)
     },
-    nameHosts: (name, hosts) => inTurn(name, (job) => job.nameHosts(hosts)),
+    nameHosts: (name, hosts) => enqueue(name, (job) => job.nameHosts(hosts)),
 
     prepareGpu: gpuProblem,
     powerProblem: async () => 'only root can set its power limit',
 
-    createSandbox: (spec) => inTurn(spec.name, (job) => job.createSandbox(spec)),
+    createSandbox: (spec) => enqueue(spec.name, (job) => job.createSandbox(spec)),
     exec: async (name, spec) => await get(name).exec(spec),
-    attach: (name, ...rest) => inTurn(name, ({ job }) => job.attach(...rest)),
-    attachVenv: (name, ...rest) => inTurn(name, ({ job }) => job.attachVenv(...rest)),
-    attachWork: (name) => inTurn(name, (job) => job.attachWork()),
-    attachImage: (name, image) => inTurn(name, (job) => job.attachImage(image)),
-    attachVolume: (name, ...rest) => inTurn(name, ({ job }) => job.attachVolume(...rest)),
-    attachPackages: (name, packages) => inTurn(name, ({ job }) => job.attachPackages(packages)),
+    attach: (name, ...rest) => enqueue(name, ({ job }) => job.attach(...rest)),
+    attachVenv: (name, ...rest) => enqueue(name, ({ job }) => job.attachVenv(...rest)),
+    attachWork: (name) => enqueue(name, (job) => job.attachWork()),
+    attachImage: (name, image) => enqueue(name, (job) => job.attachImage(image)),
+    attachVolume: (name, ...rest) => enqueue(name, ({ job }) => job.attachVolume(...rest)),
+    attachPackages: (name, packages) => enqueue(name, ({ job }) => job.attachPackages(packages)),
     // What a build makes belongs to the node's user already.
     build: (spec) =>
-      turns.take(spec.name, async () => {
+      queues.run(spec.name, async () => {
         // Where network namespaces are forbidden, a build reaches what the jobs reach anyway.
         const isOffline = spec.isOffline === true && (!(await sharesNetwork()) || (await canBeOffline()))
         return await create(spec.name, (job) => job.build({ ...spec, isOffline }))

@@ -13,7 +13,7 @@ import {
 } from './advert-wire.ts'
 import type { OpenStream } from '../dial.ts'
 import { reasonOf } from '../errors.ts'
-import { Queue } from '../../../core/turns.ts'
+import { Queue } from '../../../core/queues.ts'
 
 /** Sends a request to a holder. Rejects if there is no answer before the signal aborts. */
 export type AskHolder = (peer: PeerId, request: AdvertRequest, signal: AbortSignal) => Promise<AdvertReply>

@@ -1,6 +1,6 @@
 /** Persists peer addresses and recently seen providers in libp2p's peer store. */
 import { peerIdFromString } from '@libp2p/peer-id'
-import { Turns } from '../../../core/turns.ts'
+import { KeyedQueue } from '../../../core/queues.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import type { AddressRules } from '../addresses.ts'
 import { readAddress } from '../names.ts'
@@ -22,7 +22,7 @@ const MAX_REMEMBERED = 1024
 export type PeerMemory = ReturnType<typeof createPeerMemory>
 
 export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
-  const writing = new Turns()
+  const writing = new KeyedQueue()
   const providers = new Set<PeerId>()
   const stored = new Map<PeerId, { addrs: string; atMs: number }>()
   const self = node.peerId.toString()
@@ -39,7 +39,7 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
   }
   const merge = (peer: PeerId, change: Parameters<typeof node.peerStore.merge>[1]): void => {
     writing
-      .take(peer, async () => await node.peerStore.merge(peerIdFromString(peer), change))
+      .run(peer, async () => await node.peerStore.merge(peerIdFromString(peer), change))
       .catch(node.services.storeErrors.log)
   }
   const touch = (peer: PeerId): boolean => {

@@ -5,7 +5,7 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { usesWebSocket, withWebSocketSecond } from '../../../core/text/websocket-address.ts'
-import { Queue } from '../../../core/turns.ts'
+import { Queue } from '../../../core/queues.ts'
 import type { Endpoint, PeerId, UdpReach } from '../../../../protocol/messages/common.ts'
 import { addressKind, hostOf, isRelayed, isWebSocket, isWebSocketOnly, nearby } from '../addresses.ts'
 import type { Bans } from '../peers/bans.ts'

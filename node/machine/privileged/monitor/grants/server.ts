@@ -15,7 +15,7 @@ export async function serveGrants(options: GrantOptions): Promise<{ close: () =>
   const table = new GrantTable(options)
   await table.restore()
   let queue: Promise<unknown> = Promise.resolve()
-  const inTurn = <T>(work: () => Promise<T>): Promise<T> => {
+  const enqueue = <T>(work: () => Promise<T>): Promise<T> => {
     const done = queue.then(work)
     queue = done.catch(() => {})
     return done
@@ -31,7 +31,7 @@ export async function serveGrants(options: GrantOptions): Promise<{ close: () =>
     })
     socket.on('end', () => {
       socket.setTimeout(0)
-      void inTurn(async () => ({ grants: await table.handle(JSON.parse(text) as GrantRequest) }))
+      void enqueue(async () => ({ grants: await table.handle(JSON.parse(text) as GrantRequest) }))
         .catch((error: Error) => ({ problem: error.message }))
         .then((answer: GrantAnswer) => socket.end(JSON.stringify(answer)))
     })
@@ -41,7 +41,7 @@ export async function serveGrants(options: GrantOptions): Promise<{ close: () =>
   const path = `/proc/self/fd/${folder.fd}/${SOCKET_NAME}`
   // Slow sweeps must not pile up in front of a request.
   const sweeper: NodeJS.Timeout = setTimeout(() => {
-    void inTurn(async () => await table.sweep().finally(() => sweeper.refresh())).catch(() => {})
+    void enqueue(async () => await table.sweep().finally(() => sweeper.refresh())).catch(() => {})
   }, SWEEP_MS).unref()
   const close = async (): Promise<void> => {
     clearTimeout(sweeper)

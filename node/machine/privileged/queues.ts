@@ -25,24 +25,24 @@ export class Queue {
   }
 }
 
-/** Runs the work for one name one after the other. Work for different names runs side by side. */
-export class Turns {
+/** Runs the work for one key in sequence. Work for different keys runs concurrently. */
+export class KeyedQueue {
   readonly #queues = new Map<string, Queue>()
 
-  /** Runs `work` once all earlier work for this name has ended, whether it failed or not. */
-  async take<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const queue = this.#queues.get(name) ?? new Queue()
-    this.#queues.set(name, queue)
+  /** Runs `work` once all earlier work for this key has ended, whether it failed or not. */
+  async run<T>(key: string, work: () => Promise<T>): Promise<T> {
+    const queue = this.#queues.get(key) ?? new Queue()
+    this.#queues.set(key, queue)
     try {
       return await queue.run(work)
     } finally {
-      if (queue.isIdle) this.#queues.delete(name)
+      if (queue.isIdle) this.#queues.delete(key)
     }
   }
 
-  /** Resolves once all work so far has ended: that for this name, or without one that for all names. */
-  async idle(name?: string): Promise<void> {
-    const queues = name === undefined ? [...this.#queues.values()] : [this.#queues.get(name)]
+  /** Resolves once all work so far has ended: that for this key, or without one that for all keys. */
+  async idle(key?: string): Promise<void> {
+    const queues = key === undefined ? [...this.#queues.values()] : [this.#queues.get(key)]
     for (const queue of queues) await queue?.idle()
   }
 }

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { Queue, Turns } from './turns.ts'
+import { Queue, KeyedQueue } from './queues.ts'
 
 test('work begins once the work before has ended, even if that failed', async (t) => {
   const queue = new Queue()
@@ -20,18 +20,18 @@ test('work begins once the work before has ended, even if that failed', async (t
   t.deepEqual(order, ['first', 'second'])
 })
 
-test('work for one name waits for earlier work of that name only', async (t) => {
-  const turns = new Turns()
+test('work for one key waits for earlier work of that key only', async (t) => {
+  const queues = new KeyedQueue()
   const gate = Promise.withResolvers<void>()
   const order: string[] = []
-  const slow = turns.take('a', async () => {
+  const slow = queues.run('a', async () => {
     await gate.promise
     order.push('a1')
   })
-  const next = turns.take('a', async () => order.push('a2'))
-  await turns.take('b', async () => order.push('b'))
-  await turns.idle('b')
-  const idle = [turns.idle('a'), turns.idle()].map(async (wait) => await wait.then(() => order.push('idle')))
+  const next = queues.run('a', async () => order.push('a2'))
+  await queues.run('b', async () => order.push('b'))
+  await queues.idle('b')
+  const idle = [queues.idle('a'), queues.idle()].map(async (wait) => await wait.then(() => order.push('idle')))
   gate.resolve()
   await Promise.all([slow, next, ...idle])
   t.deepEqual(order, ['b', 'a1', 'a2', 'idle', 'idle'])
