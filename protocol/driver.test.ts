@@ -2,7 +2,7 @@ import test from 'ava'
 import { Driver, type DriverOptions } from './driver.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import type { JournalRecord } from './machine.ts'
+import type { JournalRecord } from './state-machine.ts'
 import { createRng } from './rng.ts'
 
 type Options = DriverOptions<string[], JournalRecord>

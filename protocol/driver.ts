@@ -11,11 +11,11 @@
 import { isDurable } from './journal.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import type { Decision, JournalRecord, Machine, Moment } from './machine.ts'
+import type { Decision, JournalRecord, StateMachine, Moment } from './state-machine.ts'
 
 /** `S` is the state machine's state type, and `R` its record type. */
 export interface DriverOptions<S, R extends JournalRecord> {
-  machine: Pick<Machine<S, R>, 'decide'>
+  machine: Pick<StateMachine<S, R>, 'decide'>
   state: S
   /** The time of the next turn, and its random numbers. */
   clock: () => Moment

@@ -4,7 +4,7 @@
  */
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
-import type { JournalRecord, Machine } from './machine.ts'
+import type { JournalRecord, StateMachine } from './state-machine.ts'
 
 /** Version of the text form. A reader refuses a higher one. */
 export const JOURNAL_VERSION = 1
@@ -28,7 +28,7 @@ export function recordSummary(record: JournalRecord): Record<string, string | nu
 
 /** The state that results from applying the records in order, starting with `from` or the machine's initial state. */
 export function fold<S, R extends JournalRecord>(
-  machine: Pick<Machine<S, R>, 'initial' | 'apply'>,
+  machine: Pick<StateMachine<S, R>, 'initial' | 'apply'>,
   records: Iterable<R>,
   from?: S
 ): S {

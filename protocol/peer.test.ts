@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import test from 'ava'
 import type { Input } from './inputs.ts'
-import type { Moment } from './machine.ts'
+import type { Moment } from './state-machine.ts'
 import type { Message } from './messages/messages.ts'
 import { createPeer, durableState, type PeerRecord, type PeerState } from './peer.ts'
 import { JOB, Script, submitOf } from './requester/_script.ts'

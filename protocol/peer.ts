@@ -7,7 +7,7 @@ import { apply as applyProvider } from './provider/apply.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider/provider.ts'
 import type { Effect } from './effects.ts'
 import type { Command, Input, Report } from './inputs.ts'
-import type { Decision, Machine, Moment, PeerOptions } from './machine.ts'
+import type { Decision, StateMachine, Moment, PeerOptions } from './state-machine.ts'
 import type { Message, MessageType } from './messages/messages.ts'
 import { replayedRecords } from './replayed.ts'
 import { applyAllRequester } from './requester/apply.ts'
@@ -29,7 +29,7 @@ export interface PeerState {
 /** The types of the requester's records begin with `requester/`. */
 export type PeerRecord = RequesterRecord | ProviderRecord | ReputationRead | ReputationBroken
 
-export type PeerMachineOptions = PeerOptions & RequesterOptions
+export type PeerStateMachineOptions = PeerOptions & RequesterOptions
 
 type Role = 'requester' | 'provider'
 type Target = Role | 'both' | 'nobody'
@@ -106,10 +106,11 @@ const SHARED_REPORTS: ReadonlySet<Report['type']> = new Set([
 ])
 
 /** A peer's state machine, with `applyAll` for a fast replay. */
-export type PeerMachine = Machine<PeerState, PeerRecord> & Required<Pick<Machine<PeerState, PeerRecord>, 'applyAll'>>
+export type PeerStateMachine = StateMachine<PeerState, PeerRecord> &
+  Required<Pick<StateMachine<PeerState, PeerRecord>, 'applyAll'>>
 
 /** Creates the state machine that both a node and the simulator run. */
-export function createPeer(options: PeerMachineOptions): PeerMachine {
+export function createPeer(options: PeerStateMachineOptions): PeerStateMachine {
   const requester = createRequester(options)
   const provider = createProvider(options)
   type Turn = Decision<PeerState, PeerRecord>

@@ -6,7 +6,7 @@
  * parallel until it has connections in three different IP networks, so that no single operator can eclipse it. It then
  * grows slowly to the target count.
  */
-import type { Moment } from '../machine.ts'
+import type { Moment } from '../state-machine.ts'
 import type { PeerId } from '../messages/messages.ts'
 import { type Candidate, Candidates, type Target } from './joining-candidates.ts'
 

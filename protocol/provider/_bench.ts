@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import type { Effect } from '../effects.ts'
 import type { Input, Report } from '../inputs.ts'
-import type { Edition } from '../machine.ts'
+import type { Edition } from '../state-machine.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Award, Commit, LeaseGrant, Message, MessageType, PeerId, Signed, Terms } from '../messages/messages.ts'
 import { createRng, type Rng } from '../rng.ts'

@@ -1,7 +1,7 @@
 /** The provider's state machine: bids, holds, leases, and the duties of a member and of the lead. */
 import type { LeaseKey } from '../effects.ts'
 import type { Command, Input } from '../inputs.ts'
-import type { Decision, Moment, PeerOptions } from '../machine.ts'
+import type { Decision, Moment, PeerOptions } from '../state-machine.ts'
 import type { Message, Signed } from '../messages/messages.ts'
 import { noteHeard } from './gang/heartbeat.ts'
 import { settleExits } from './gang/exits.ts'

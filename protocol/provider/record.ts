@@ -1,6 +1,6 @@
 /** The records of a provider. Volatile ones only change `live` and are lost in a restart. */
 import type { LeaseKey } from '../effects.ts'
-import type { JournalRecord } from '../machine.ts'
+import type { JournalRecord } from '../state-machine.ts'
 import type {
   Blob,
   Commit,

@@ -1,7 +1,7 @@
 /** One turn of the provider's state machine. Records are applied immediately, so later steps see their effect. */
 import { MESSAGE_TTL_MS } from '../limits.ts'
 import type { Effect, LeaseKey } from '../effects.ts'
-import type { Moment, PeerOptions } from '../machine.ts'
+import type { Moment, PeerOptions } from '../state-machine.ts'
 import type { Message, OfAttempt, PeerId, Signed } from '../messages/messages.ts'
 import { apply, without } from './apply.ts'
 import { backoffMs } from '../market/backoff.ts'

@@ -1,7 +1,7 @@
 /** Options of a requester: the terms of its leases, how it ranks bids, and how often a job starts again. */
 import { DEFAULT_TERMS, MAX_PHASE_TIMEOUT_MS, MAX_RESTARTS } from '../limits.ts'
 import type { JobSpec } from '../job-spec.ts'
-import type { PeerOptions } from '../machine.ts'
+import type { PeerOptions } from '../state-machine.ts'
 import { createCompletionRanker, type Ranker } from '../market/ranker.ts'
 import type { Terms } from '../messages/messages.ts'
 

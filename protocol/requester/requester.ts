@@ -4,7 +4,7 @@
  */
 import { emptyLedger } from '../reputation/ledger.ts'
 import type { Command, Input, Report } from '../inputs.ts'
-import type { Decision, Moment } from '../machine.ts'
+import type { Decision, Moment } from '../state-machine.ts'
 import type { Message, MessageOf, MessageType, Signed } from '../messages/messages.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { restartWhenEnded, onMembers } from './running/recovery.ts'

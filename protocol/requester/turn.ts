@@ -1,7 +1,7 @@
 /** One turn of the requester's state machine. */
 import { MESSAGE_TTL_MS, OFFER_TTL_MS } from '../limits.ts'
 import type { Effect, SwarmEvent } from '../effects.ts'
-import type { Moment } from '../machine.ts'
+import type { Moment } from '../state-machine.ts'
 import type { JobId, Message, PeerId } from '../messages/messages.ts'
 import { backoffMs } from '../market/backoff.ts'
 import { applyRequester } from './apply.ts'

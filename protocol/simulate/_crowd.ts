@@ -1,6 +1,6 @@
 /** Scenarios in which more jobs want GPUs than there are. */
 import { jobIdOf } from '../job-id.ts'
-import type { Edition } from '../machine.ts'
+import type { Edition } from '../state-machine.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { hash } from './_seeds.ts'
 import { drawScenario, type FaultPlan, type JobPlan, type Scenario } from './scenario.ts'

@@ -6,14 +6,14 @@ import { decodeRecords, encodeRecords, fold, recordSummary } from '../journal.ts
 import type { Contacts } from '../contacts.ts'
 import type { Effect, SwarmEvent } from '../effects.ts'
 import type { Input } from '../inputs.ts'
-import type { Decision, Machine } from '../machine.ts'
+import type { Decision, StateMachine } from '../state-machine.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import { MAX_SKEW_MS } from '../limits.ts'
 import type { Message, PeerId } from '../messages/messages.ts'
 import {
   createPeer,
   durableState,
-  type PeerMachineOptions,
+  type PeerStateMachineOptions,
   type PeerRecord,
   type PeerState,
   withoutVolatile
@@ -52,7 +52,7 @@ export interface NodeOptions {
   kernel: Kernel
   network: Network
   rng: Rng
-  peer: Omit<PeerMachineOptions, 'self'>
+  peer: Omit<PeerStateMachineOptions, 'self'>
   settings: ProviderSettings
   contacts?: Contacts | undefined
   world: WorldOptions
@@ -87,7 +87,7 @@ export class SimNode implements Endpoint {
   readonly world: World
   readonly disk: string[] = []
   #options: NodeOptions
-  #machine: Machine<PeerState, PeerRecord>
+  #machine: StateMachine<PeerState, PeerRecord>
   #driver: Driver<PeerState, PeerRecord>
   /** The state rebuilt from encoded and decoded journal records, to compare with the live state. */
   #folded: PeerState
@@ -418,7 +418,7 @@ export class SimNode implements Endpoint {
 }
 
 /** Wraps a state machine so that it throws if it mutates an input or a state. */
-function frozen<S, R extends PeerRecord>(machine: Machine<S, R>): Machine<S, R> {
+function frozen<S, R extends PeerRecord>(machine: StateMachine<S, R>): StateMachine<S, R> {
   return { ...machine, decide: (state, input, at) => deepFreeze(machine.decide(state, deepFreeze(input), at)) }
 }
 

@@ -2,7 +2,7 @@
 import { jobIdOf } from '../job-id.ts'
 import type { Contacts } from '../contacts.ts'
 import type { JobSpec } from '../job-spec.ts'
-import type { Edition } from '../machine.ts'
+import type { Edition } from '../state-machine.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { EndCause, JobId, PeerId, UnitOffer } from '../messages/messages.ts'

@@ -2,7 +2,7 @@
  * Checks that no stale timer fires (I12). It follows the state machine's decisions, not the timing of their effects.
  */
 import type { Input } from '../inputs.ts'
-import type { Decision, Moment } from '../machine.ts'
+import type { Decision, Moment } from '../state-machine.ts'
 import type { PeerRecord, PeerState } from '../peer.ts'
 import { isRunning } from '../provider/lease-phases.ts'
 import { parseTimerKey } from '../requester/phases.ts'

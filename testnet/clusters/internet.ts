@@ -9,7 +9,7 @@ import type { NodeStatus } from '../../node/jobs/node.ts'
 import { until } from '../local/process.ts'
 import { output, type Variables } from '../rootless/command.ts'
 import { setUpHome } from '../rootless/home.ts'
-import { Machine } from '../rootless/machine.ts'
+import { TestMachine } from '../rootless/machine.ts'
 import { ADDRESSES, type SlurmCluster } from './slurm/cluster.ts'
 import { Host } from './slurm/host.ts'
 
@@ -25,7 +25,7 @@ export function eventually<T>(what: string, done: () => Promise<T | undefined>):
 }
 
 /** Starts a node, and waits until others can reach it. */
-export async function goOnline(machine: Machine, ...flags: string[]): Promise<Machine> {
+export async function goOnline(machine: TestMachine, ...flags: string[]): Promise<TestMachine> {
   await machine.start(...flags)
   await eventually('a relay', async () => (await machine.json<NodeStatus>('status')).reach?.relays[0])
   return machine
@@ -72,7 +72,7 @@ export class Internet {
   }
 
   /** A user without root, behind a NAT router of her own. With SWARM_SANDBOX, her machine is a provider. */
-  async home(name: string, more: Variables = {}): Promise<Machine> {
+  async home(name: string, more: Variables = {}): Promise<TestMachine> {
     const { site } = this.#cluster
     const [router, host] = [await Host.start(`${name}-router`, site.folder), await Host.start(name, site.folder)]
     this.#hosts.push(router, host)
@@ -87,7 +87,7 @@ export class Internet {
     }
     const { place } = await this.#cluster.laptop({ ...this.settings, SWARM_OFFER: String(isProvider), ...more }, name)
     const user = ['setpriv', `--reuid=${place.uid}`, `--regid=${place.uid}`, '--clear-groups']
-    return new Machine({ ...place, enter: () => [...host.enter(), ...user] })
+    return new TestMachine({ ...place, enter: () => [...host.enter(), ...user] })
   }
 
   async close(): Promise<void> {

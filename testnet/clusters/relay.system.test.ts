@@ -4,7 +4,7 @@ import { statSync } from 'node:fs'
 import ava, { type ExecutionContext } from 'ava'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import { relayFile } from '../../node/network/login-relay/file.ts'
-import type { Machine } from '../rootless/machine.ts'
+import type { TestMachine } from '../rootless/machine.ts'
 import { serveWeb } from './_web.ts'
 import { eventually, goOnline, Internet } from './internet.ts'
 import { NEEDS, test } from './slurm/_test.ts'
@@ -30,8 +30,8 @@ const SIZE = ['--gpus', '0', '--sandbox', 'auto']
 const cleanup = new AsyncDisposableStack()
 let cluster: SlurmCluster
 let internet: Internet
-let laptop: Machine
-let student: Machine
+let laptop: TestMachine
+let student: TestMachine
 
 ava.before(async (t) => {
   if (slurmMissing().length > 0) return
@@ -46,7 +46,7 @@ ava.before(async (t) => {
 })
 ava.after.always(() => cleanup.disposeAsync())
 
-async function runsOnTwo(t: ExecutionContext, machine: Machine): Promise<void> {
+async function runsOnTwo(t: ExecutionContext, machine: TestMachine): Promise<void> {
   const text = randomBytes(2 ** 20).toString('hex')
   await machine.write({ 'main.py': PROGRAM, 'requirements.txt': 'answer\n', 'corpus/text': text })
   const flags = ['-y', '--nodes', '2', '--per-node', '--ray', 'none', '--max-time', '5m', '--data', 'corpus=./corpus']

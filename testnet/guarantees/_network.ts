@@ -15,7 +15,7 @@ import { Running } from '../local/_running.ts'
 import { makeIndex, type Package } from '../local/_wheels.ts'
 import { output, run, type Variables } from '../rootless/command.ts'
 import { copyEnvironments } from '../rootless/home.ts'
-import type { Machine } from '../rootless/machine.ts'
+import type { TestMachine } from '../rootless/machine.ts'
 import { Site } from '../rootless/site.ts'
 import { openRanks, PROGRAM, TuningLab } from '../tuning/lab.ts'
 import type { Payment, Sandbox } from './_columns.ts'
@@ -47,7 +47,7 @@ const MANY_EXAMPLES = '{"prompt": "0123", "completion": "3210"}\n'.repeat(4000)
 export class Network {
   readonly #site = new Site()
   readonly #image = join(this.#site.shared, 'image.tar')
-  readonly #machines = new Map<string, Machine>()
+  readonly #machines = new Map<string, TestMachine>()
   #hub: Running | undefined
 
   /**
@@ -112,15 +112,15 @@ export class Network {
     await this.#site.close()
   }
 
-  get requester(): Machine {
+  get requester(): TestMachine {
     return this.machine('requester')
   }
 
-  machine(name: string): Machine {
+  machine(name: string): TestMachine {
     return this.#machines.get(name)!
   }
 
-  client(machine: Machine = this.requester): ApiClient {
+  client(machine: TestMachine = this.requester): ApiClient {
     return apiClient(socketPath(join(machine.place.home, DATA_DIR)))
   }
 

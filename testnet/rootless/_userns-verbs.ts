@@ -7,7 +7,7 @@ import type { ExecutionContext } from 'ava'
 import type { PrivilegedAt } from '../../node/machine/privileged/abilities.ts'
 import { createUserNamespaceSandboxes } from '../../node/machine/privileged/userns/userns.ts'
 import type { SandboxProcess } from '../../node/machine/privileged/verbs.ts'
-import type { Machine } from './machine.ts'
+import type { TestMachine } from './machine.ts'
 
 type Verbs = Omit<PrivilegedAt<'userns'>, 'level'>
 type Value<Verb extends keyof Verbs> = Awaited<ReturnType<Verbs[Verb]>>
@@ -15,7 +15,7 @@ type Value<Verb extends keyof Verbs> = Awaited<ReturnType<Verbs[Verb]>>
 type Ended = Awaited<SandboxProcess['exited']> & { output: string }
 
 /** @param before a command that changes the conditions and then runs its arguments */
-export function verbsOn(t: ExecutionContext, machine: Machine, before: string[] = []) {
+export function verbsOn(t: ExecutionContext, machine: TestMachine, before: string[] = []) {
   const code = join(machine.place.project, '../../code')
   const program = [`${code}/node_modules/.bin/node`, `${code}/testnet/rootless/_userns-verbs.ts`]
   const [file = '', ...args] = machine.command([...before, ...program])

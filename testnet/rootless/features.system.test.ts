@@ -12,15 +12,15 @@ import { TASKS_ON_ALL_NODES } from '../local/_unguessable.ts'
 import { makeIndex, writeSource } from '../local/_wheels.ts'
 import { NEEDS, test } from './_test.ts'
 import { output, run } from './command.ts'
-import type { Machine } from './machine.ts'
+import type { TestMachine } from './machine.ts'
 import { Site, siteMissing } from './site.ts'
 
 const PROVIDERS = ['full', 'box', 'lab']
 const PLAIN = ['--ray', 'none', '--memory', '700MB']
 const servers: Running[] = []
 let site: Site | undefined
-let desk: Machine
-let lab: Machine
+let desk: TestMachine
+let lab: TestMachine
 let projects = 0
 
 const start = ([program = '', ...args]: string[]): Running => new Running(spawn(program, args))

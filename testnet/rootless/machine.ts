@@ -15,7 +15,7 @@ export interface MachinePlace {
   enter: () => string[]
 }
 
-export class Machine {
+export class TestMachine {
   readonly place: MachinePlace
 
   constructor(place: MachinePlace) {
@@ -47,7 +47,7 @@ export class Machine {
   }
 
   /** Lets the other machine run jobs here. Both nodes have to run. */
-  async invite(friend: Machine): Promise<void> {
+  async invite(friend: TestMachine): Promise<void> {
     const text = await this.ok('invite', friend.place.name)
     await friend.ok('join', /swarm-friend-\w+/.exec(text)?.[0] ?? text)
   }

@@ -7,7 +7,7 @@ import { Watchdog } from '../local/watchdog.ts'
 import { output, type Variables } from './command.ts'
 import { Containerd } from './containerd.ts'
 import { setUpHome } from './home.ts'
-import { Machine, type MachinePlace } from './machine.ts'
+import { TestMachine, type MachinePlace } from './machine.ts'
 import { PortBlock } from './port-block.ts'
 
 export const CLONE = join(import.meta.dirname, '../..')
@@ -34,7 +34,7 @@ export class Site {
   readonly shared = join(this.folder, 'shared')
   readonly ports = new PortBlock()
   readonly #code = join(this.folder, 'code')
-  readonly #machines: Machine[] = []
+  readonly #machines: TestMachine[] = []
   readonly #watchdog = new Watchdog()
   #containerd: Promise<Containerd> | undefined
 
@@ -65,7 +65,7 @@ export class Site {
   }
 
   /** Root on this host, with the environments and the copy of Swarm's files that it has already. */
-  async root(name: string, { env }: Pick<MachineOptions, 'env'> = {}): Promise<Machine> {
+  async root(name: string, { env }: Pick<MachineOptions, 'env'> = {}): Promise<TestMachine> {
     const place = await this.#place(name, { uid: 0, isBare: true })
     const own = {
       PATH: `${CLONE}/scripts:${process.env['PATH'] ?? ''}`,
@@ -77,7 +77,7 @@ export class Site {
   }
 
   /** A user without any privilege or subordinate ids. */
-  async user(name: string, options: MachineOptions = {}): Promise<Machine> {
+  async user(name: string, options: MachineOptions = {}): Promise<TestMachine> {
     // The number of a reserved port is also a uid that no other site has.
     const place = await this.#place(name, { uid: this.ports.take(), ...options })
     // The clone may be in a directory that only root can enter.
@@ -89,7 +89,7 @@ export class Site {
    * A container with this host's programs, no tun and a /dev/shm of 64 MiB.
    * @param flags for `ctr run`, such as `--cpus` and `--memory-limit`
    */
-  async container(name: string, options: MachineOptions = {}, flags: string[] = []): Promise<Machine> {
+  async container(name: string, options: MachineOptions = {}, flags: string[] = []): Promise<TestMachine> {
     const place = await this.#place(name, options, '/root')
     const rootfs = join(this.folder, name, 'rootfs')
     await mkdir(rootfs)
@@ -125,8 +125,8 @@ export class Site {
     return { name, uid, home, project, env }
   }
 
-  #add(place: MachinePlace): Machine {
-    const machine = new Machine(place)
+  #add(place: MachinePlace): TestMachine {
+    const machine = new TestMachine(place)
     this.#machines.push(machine)
     this.#watchdog.add(machine.command(['swarm', 'stop', '--force']))
     return machine

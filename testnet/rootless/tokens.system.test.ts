@@ -5,7 +5,7 @@ import { readToken } from '../../node/jobs/tokens/token.ts'
 import { until } from '../../node/machine/privileged/host/wait.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
 import { output, run } from './command.ts'
-import type { Machine } from './machine.ts'
+import type { TestMachine } from './machine.ts'
 
 const SMALL = ['-y', '--ray', 'none', '--cpus', '1', '--memory', '300MB', '--wait', '2m']
 
@@ -30,8 +30,9 @@ test(`a user and a container join with one token, share a job, and stop when it 
   const [lab, pod] = [await site.user('lab', { env }), await site.container('pod', { env })]
   const owner = await (await site.root('laptop')).start('--no-offer')
   const token = (await owner.ok('token', 'create', '--mine')).trim()
-  const start = (machine: Machine): string[] => machine.command(['swarm', 'start', '-d'], { SWARM_JOIN_TOKEN: token })
-  const dataDir = ({ place }: Machine): string => join(place.home, '.local/share/swarm')
+  const start = (machine: TestMachine): string[] =>
+    machine.command(['swarm', 'start', '-d'], { SWARM_JOIN_TOKEN: token })
+  const dataDir = ({ place }: TestMachine): string => join(place.home, '.local/share/swarm')
   const foreground = run(lab.command(['swarm', 'start'], { SWARM_JOIN_TOKEN: token }))
   t.regex(await output(start(pod)), /owner +laptop/)
   t.true(await until(async () => (await lab.swarm('status')).code === 0, 120_000, 2000))

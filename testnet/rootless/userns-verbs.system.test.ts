@@ -9,7 +9,7 @@ import { after, limited } from './_limited.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
 import { verbsOn } from './_userns-verbs.ts'
 import { output, run } from './command.ts'
-import { Machine } from './machine.ts'
+import { TestMachine } from './machine.ts'
 
 const NETWORK = { privateKey: new Uint8Array(), listenPort: 0 }
 
@@ -159,7 +159,7 @@ chmod 600 dri/renderD130; mount --bind /mnt /dev; exec "$@"`
 test(`${NEEDS} a job gets only its own GPU, and one that the user may not open is refused`, async (t) => {
   const { place } = await siteOf(t).user('lab', { isBare: true })
   const enter = () => ['unshare', '-m', 'sh', '-ec', WITH_GPUS, 'sh', ...place.enter()]
-  const { call } = verbsOn(t, new Machine({ ...place, enter }))
+  const { call } = verbsOn(t, new TestMachine({ ...place, enter }))
   const gpu = (minor: number) => ({ uuid: `GPU-${minor}`, minor, driver: 'amd' as const })
   t.regex((await call('prepareGpu', gpu(130))) ?? '', /you may not open \/dev\/dri\/renderD130/)
   const name = jobName()

@@ -22,8 +22,8 @@ export class ServiceError extends SwarmError {
   }
 }
 
-/** How a machine is asked. Tests replace it. */
-export interface Machine {
+/** What a service needs from the operating system. Tests replace it. */
+export interface OperatingSystem {
   platform: NodeJS.Platform
   uid: number
   home: string
@@ -46,7 +46,7 @@ export interface ServiceState {
 /** Systemd waits for jobs of others when it stops a node. */
 const COMMAND_MS = 8 * 86_400_000
 
-export const THIS_MACHINE: Machine = {
+export const THIS_OS: OperatingSystem = {
   platform: process.platform,
   uid: process.getuid?.() ?? 0,
   home: homeFolder(),
@@ -66,20 +66,20 @@ export const THIS_MACHINE: Machine = {
 export class Service {
   readonly name: string
   readonly file: string
-  #machine: Machine
+  #os: OperatingSystem
   #isMac: boolean
   #isSystem: boolean
 
-  constructor(dataDir: string, machine: Machine = THIS_MACHINE) {
-    this.#machine = machine
-    this.#isMac = machine.platform === 'darwin'
-    this.#isSystem = machine.uid === 0 && !this.#isMac
+  constructor(dataDir: string, os: OperatingSystem = THIS_OS) {
+    this.#os = os
+    this.#isMac = os.platform === 'darwin'
+    this.#isSystem = os.uid === 0 && !this.#isMac
     const isDefault = dataDir === defaultDataDir()
     const suffix = isDefault ? '' : `-${createHash('sha256').update(dataDir).digest('hex').slice(0, 8)}`
     this.name = this.#isMac ? `org.swarm.node${suffix}` : `swarm${suffix}`
-    const units = this.#isSystem ? machine.systemUnits : join(machine.home, '.config', 'systemd', 'user')
+    const units = this.#isSystem ? os.systemUnits : join(os.home, '.config', 'systemd', 'user')
     this.file = this.#isMac
-      ? join(machine.home, 'Library', 'LaunchAgents', `${this.name}.plist`)
+      ? join(os.home, 'Library', 'LaunchAgents', `${this.name}.plist`)
       : join(units, `${this.name}.service`)
   }
 
@@ -93,7 +93,7 @@ export class Service {
     if (this.#isMac)
       return {
         log: 'node.log in the data directory',
-        start: `launchctl bootstrap gui/${this.#machine.uid} ${this.file} || launchctl kickstart ${this.#target}`,
+        start: `launchctl bootstrap gui/${this.#os.uid} ${this.file} || launchctl kickstart ${this.#target}`,
         restart: `launchctl kickstart -k ${this.#target}`
       }
     const user = this.#isSystem ? '' : ' --user'
@@ -105,7 +105,7 @@ export class Service {
   }
 
   get #target(): string {
-    return `gui/${this.#machine.uid}/${this.name}`
+    return `gui/${this.#os.uid}/${this.name}`
   }
 
   /**
@@ -117,15 +117,15 @@ export class Service {
     makeFolderSync(dirname(this.file), 0o777)
     replaceFileSync(this.file, this.text(options), { mode: 0o644 })
     if (this.#isMac) {
-      await this.#machine.run('launchctl', ['enable', this.#target])
+      await this.#os.run('launchctl', ['enable', this.#target])
       if (!start) return
       // Launchd refuses to load an agent twice.
-      const isLoaded = await this.#machine.run('launchctl', ['print', this.#target]).then(
+      const isLoaded = await this.#os.run('launchctl', ['print', this.#target]).then(
         () => true,
         () => false
       )
-      const words = isLoaded ? ['kickstart', this.#target] : ['bootstrap', `gui/${this.#machine.uid}`, this.file]
-      await this.#machine.run('launchctl', words)
+      const words = isLoaded ? ['kickstart', this.#target] : ['bootstrap', `gui/${this.#os.uid}`, this.file]
+      await this.#os.run('launchctl', words)
       return
     }
     await this.#systemctl('daemon-reload')
@@ -133,17 +133,17 @@ export class Service {
     // Systemd does not sync the link that enables the unit.
     await syncTree(dirname(this.file))
     // Without this, a user's services end at the logout and begin at the login.
-    if (!this.#isSystem) await this.#machine.run('loginctl', ['enable-linger'])
+    if (!this.#isSystem) await this.#os.run('loginctl', ['enable-linger'])
     if (start) await this.#systemctl('start', this.name)
   }
 
   /** Stops the service, which lets jobs of others end first, and removes it. Returns false if there was none. */
   async remove(): Promise<boolean> {
     if (!existsSync(this.file)) return false
-    if (this.#isMac) await this.#machine.run('launchctl', ['bootout', this.#target]).catch(() => '')
-    else if (this.#machine.hasSystemd()) await this.#systemctl('disable', '--now', this.name)
+    if (this.#isMac) await this.#os.run('launchctl', ['bootout', this.#target]).catch(() => '')
+    else if (this.#os.hasSystemd()) await this.#systemctl('disable', '--now', this.name)
     rmSync(this.file, { force: true })
-    if (!this.#isMac && this.#machine.hasSystemd()) await this.#systemctl('daemon-reload')
+    if (!this.#isMac && this.#os.hasSystemd()) await this.#systemctl('daemon-reload')
     return true
   }
 
@@ -151,7 +151,7 @@ export class Service {
     const { name, file } = this
     const installed = existsSync(file)
     const answers = async (...words: string[]): Promise<boolean> =>
-      await (this.#isMac ? this.#machine.run('launchctl', ['print', this.#target]) : this.#systemctl(...words)).then(
+      await (this.#isMac ? this.#os.run('launchctl', ['print', this.#target]) : this.#systemctl(...words)).then(
         (text) => !this.#isMac || words[0] === 'is-enabled' || text.includes('state = running'),
         () => false
       )
@@ -167,7 +167,7 @@ export class Service {
   async journal(lines: number): Promise<string[]> {
     if (this.#isMac || !existsSync(this.file)) return []
     const words = [this.#isSystem ? '--unit' : '--user-unit', this.name, '--lines', String(lines), '--output', 'cat']
-    return (await this.#machine.run('journalctl', words).catch(() => '')).split('\n')
+    return (await this.#os.run('journalctl', words).catch(() => '')).split('\n')
   }
 
   /** Whether the installed file is the one that these options give. */
@@ -187,12 +187,12 @@ export class Service {
   }
 
   async #systemctl(...words: string[]): Promise<string> {
-    return await this.#machine.run('systemctl', this.#isSystem ? words : ['--user', ...words])
+    return await this.#os.run('systemctl', this.#isSystem ? words : ['--user', ...words])
   }
 
   /** @throws ServiceError if this machine has nothing that starts services */
   throwWithoutManager({ swarm, dataDir }: ServiceOptions): void {
-    if (this.#isMac || (this.#machine.platform === 'linux' && this.#machine.hasSystemd())) return
+    if (this.#isMac || (this.#os.platform === 'linux' && this.#os.hasSystemd())) return
     throw new ServiceError(
       'systemd is needed to start services at boot, and this machine does not have it',
       `start the node now: ${swarm} start --detach --data-dir ${dataDir}   (to start at boot: add "@reboot" and this command to \`crontab -e\`)`

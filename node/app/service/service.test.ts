@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import type { ServiceOptions } from './files.ts'
-import { type Machine, Service } from './manager.ts'
+import { type OperatingSystem, Service } from './manager.ts'
 
 const OPTIONS: ServiceOptions = {
   swarm: '/opt/my swarm/swarm',
@@ -12,12 +12,12 @@ const OPTIONS: ServiceOptions = {
   deadlineMs: 60_000
 }
 
-/** A machine that notes the commands it is asked to run. */
-function machineOf(t: ExecutionContext, change: Partial<Machine> = {}) {
+/** An operating system that records commands instead of running them. */
+function fakeOs(t: ExecutionContext, change: Partial<OperatingSystem> = {}) {
   const home = mkdtempSync(join(tmpdir(), 'swarm-service-'))
   t.teardown(() => rmSync(home, { recursive: true, force: true }))
   const ran: string[] = []
-  const machine: Machine = {
+  const os: OperatingSystem = {
     platform: 'linux',
     uid: 0,
     home,
@@ -29,12 +29,12 @@ function machineOf(t: ExecutionContext, change: Partial<Machine> = {}) {
     },
     ...change
   }
-  return { machine, ran }
+  return { os, ran }
 }
 
 test('a service can be installed twice and removed twice', async (t) => {
-  const { machine, ran } = machineOf(t)
-  const service = new Service('/srv/node', machine)
+  const { os, ran } = fakeOs(t)
+  const service = new Service('/srv/node', os)
   await service.install(OPTIONS, true)
   t.true(service.isCurrent(OPTIONS))
   await service.install({ ...OPTIONS, deadlineMs: 1000 }, false)
@@ -54,7 +54,7 @@ test('a service can be installed twice and removed twice', async (t) => {
 })
 
 test("root's unit has its own cgroups and starts after firewalls, and one without that is recognized", async (t) => {
-  const service = new Service('/srv/node', machineOf(t).machine)
+  const service = new Service('/srv/node', fakeOs(t).os)
   await service.install(OPTIONS, false)
   const text = readFileSync(service.file, 'utf8')
   t.regex(text, /^Delegate=yes$/m)
@@ -65,23 +65,23 @@ test("root's unit has its own cgroups and starts after firewalls, and one withou
 })
 
 test('each data folder has a service of its own', (t) => {
-  const { machine } = machineOf(t)
-  t.not(new Service('/srv/a', machine).file, new Service('/srv/b', machine).file)
+  const { os } = fakeOs(t)
+  t.not(new Service('/srv/a', os).file, new Service('/srv/b', os).file)
 })
 
 test("a user without root gets a service of the user's own, which starts without a login", async (t) => {
-  const { machine, ran } = machineOf(t, { uid: 1000 })
-  const service = new Service('/srv/node', machine)
+  const { os, ran } = fakeOs(t, { uid: 1000 })
+  const service = new Service('/srv/node', os)
   await service.install(OPTIONS, true)
-  t.true(service.file.startsWith(join(machine.home, '.config/systemd/user/')))
+  t.true(service.file.startsWith(join(os.home, '.config/systemd/user/')))
   t.regex(readFileSync(service.file, 'utf8'), /WantedBy=default\.target/)
   t.true(ran.includes('loginctl enable-linger'))
   t.true(ran.includes(`systemctl --user start ${service.name}`))
 })
 
 test('without systemd nothing is written, and the error says what to do instead', async (t) => {
-  const { machine } = machineOf(t, { hasSystemd: () => false })
-  const service = new Service('/srv/node', machine)
+  const { os } = fakeOs(t, { hasSystemd: () => false })
+  const service = new Service('/srv/node', os)
   const error = await t.throwsAsync<Error & { hint: string }>(service.install(OPTIONS, true))
   t.regex(error?.hint ?? '', /start --detach.*@reboot/)
   t.false(existsSync(service.file))
@@ -94,8 +94,8 @@ test('on macOS the service is an agent of launchd, whose texts are escaped', asy
     else if (!ran.some((words) => words.includes('bootstrap'))) throw new Error('Could not find service')
     return ''
   }
-  const { machine } = machineOf(t, { platform: 'darwin', uid: 501, run })
-  const service = new Service('/srv/node', machine)
+  const { os } = fakeOs(t, { platform: 'darwin', uid: 501, run })
+  const service = new Service('/srv/node', os)
   const options = { ...OPTIONS, env: { HOME: '/Users/a&b' } }
   await service.install(options, true)
   await service.install(options, true)

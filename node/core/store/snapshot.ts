@@ -13,11 +13,11 @@ export interface Snapshot<S> {
   state: S
 }
 
-/** How records change the state. Both functions are pure, like `Machine.apply`. */
+/** How records change the state. Both functions are pure, like `StateMachine.apply`. */
 export interface Fold<S> {
   initial: () => S
   apply: (state: S, record: unknown) => S
-  /** Applies many records at once, like `Machine.applyAll`. */
+  /** Applies many records at once, like `StateMachine.applyAll`. */
   applyAll?: (state: S, records: readonly unknown[]) => S
 }
 

@@ -6,7 +6,7 @@ import { type Gpu, type MachineGpus, selectGpus } from './leasable.ts'
 import { divide, offeredMemoryMib } from './shares.ts'
 
 /** What the machine has. */
-export interface Machine extends MachineGpus {
+export interface Hardware extends MachineGpus {
   cores: number
   memoryMib: number
 }
@@ -39,13 +39,13 @@ export interface Units {
  * none do not take any. The units share the machine's cores and memory.
  * @throws GpuGrammarError if the claimed GPUs are not valid
  */
-export function makeUnits(machine: Machine, settings: UnitSettings): Units {
-  const { offered, problems } = selectGpus(machine, settings.gpuIds)
+export function makeUnits(hardware: Hardware, settings: UnitSettings): Units {
+  const { offered, problems } = selectGpus(hardware, settings.gpuIds)
   const claimed = parseClaimedGpus(settings.claimGpus ?? '').map((gpu) => ({ ...gpu, claimed: true }))
   const all: Gpu[] = [...offered, ...claimed]
   const shared = {
-    cpus: Math.min(settings.cpus ?? machine.cores, machine.cores),
-    memoryMib: offeredMemoryMib(machine.memoryMib, settings.memoryMib)
+    cpus: Math.min(settings.cpus ?? hardware.cores, hardware.cores),
+    memoryMib: offeredMemoryMib(hardware.memoryMib, settings.memoryMib)
   }
   const shares = divide(shared, all.length, settings.cpuUnitCores)
   return {

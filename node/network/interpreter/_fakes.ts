@@ -1,7 +1,7 @@
 /** An interpreter whose effects are only recorded, for its tests. */
 import type { Effect } from '../../../protocol/effects.ts'
 import type { Input } from '../../../protocol/inputs.ts'
-import type { JournalRecord, Machine } from '../../../protocol/machine.ts'
+import type { JournalRecord, StateMachine } from '../../../protocol/state-machine.ts'
 import type { Message } from '../../../protocol/messages/messages.ts'
 import { EventLog } from '../../core/events/events.ts'
 import { createMetrics } from '../../core/events/prometheus.ts'
@@ -17,7 +17,7 @@ export interface Script {
 }
 
 /** A machine that follows a script. Its state is the list of record types that were applied. */
-export function scripted(script: (input: Input, state: string[]) => Script): Machine<string[], JournalRecord> {
+export function scripted(script: (input: Input, state: string[]) => Script): StateMachine<string[], JournalRecord> {
   return {
     initial: () => [],
     decide(state, input) {
@@ -56,7 +56,7 @@ const { peer, sign } = createIdentity()
 
 /** An interpreter for a machine, with a list of everything that it did. */
 export function interpret(
-  machine: Machine<string[], JournalRecord>,
+  machine: StateMachine<string[], JournalRecord>,
   more: Partial<InterpreterOptions<string[], JournalRecord>> = {}
 ) {
   const done: string[] = []

@@ -5,7 +5,7 @@ import { MESSAGE_TTL_MS } from '../../../protocol/limits.ts'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
 import type { Input, Report } from '../../../protocol/inputs.ts'
-import type { Decision, JournalRecord, Machine, Moment } from '../../../protocol/machine.ts'
+import type { Decision, JournalRecord, StateMachine, Moment } from '../../../protocol/state-machine.ts'
 import type { Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import type { PoolAction } from '../../../protocol/pool/types.ts'
 import type { Clock } from '../../core/clock.ts'
@@ -30,7 +30,7 @@ export interface JournalPort {
 
 /** `S` is the state machine's state, and `R` its journal record. */
 export interface InterpreterOptions<S, R extends JournalRecord> {
-  machine: Pick<Machine<S, R>, 'decide'>
+  machine: Pick<StateMachine<S, R>, 'decide'>
   /** The state after recovery. */
   state: S
   journal: JournalPort

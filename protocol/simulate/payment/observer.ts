@@ -1,7 +1,7 @@
 /** Describes the payments in a run's messages for the checker. */
 import type { PaidLease, PaymentEvent, SignedUsage } from '../../checker/payments.ts'
 import type { Input } from '../../inputs.ts'
-import type { Decision } from '../../machine.ts'
+import type { Decision } from '../../state-machine.ts'
 import type { Commit, LeaseGrant, Message, PeerId, UsageReceipt } from '../../messages/messages.ts'
 import type { Address, Voucher } from '../../messages/payment.ts'
 import { type Channel, channelKey } from '../../payment/channel.ts'

@@ -2,7 +2,7 @@
  * The time of `swarm run` for a Ray task on each of two providers without root, over that on two with root. Each run
  * starts new sandboxes and a new Ray cluster. The three pairs take turns.
  */
-import type { Machine } from '../../../testnet/rootless/machine.ts'
+import type { TestMachine } from '../../../testnet/rootless/machine.ts'
 import { Site, siteMissing } from '../../../testnet/rootless/site.ts'
 import type { Bench } from '../bench.ts'
 
@@ -43,8 +43,8 @@ export const bench: Bench = {
 }
 
 /** Returns the provider that also submits the jobs. */
-async function startPair(site: Site, sandbox: string): Promise<Machine> {
-  const start = async (name: string): Promise<Machine> => {
+async function startPair(site: Site, sandbox: string): Promise<TestMachine> {
+  const start = async (name: string): Promise<TestMachine> => {
     const machine = sandbox === 'full' ? await site.root(name) : await site.user(name)
     return await machine.start('--sandbox', sandbox)
   }
@@ -54,7 +54,7 @@ async function startPair(site: Site, sandbox: string): Promise<Machine> {
   return first
 }
 
-async function secondsOf(machine: Machine): Promise<number> {
+async function secondsOf(machine: TestMachine): Promise<number> {
   const began = performance.now()
   await machine.ok('run', '-y', '--nodes', '2', '--', 'python', 'main.py')
   return (performance.now() - began) / 1000

@@ -1,7 +1,7 @@
 /** From `swarm run` on a Slurm pool at zero until the job's first line, less the time until that of an empty allocation. */
 import { SlurmCluster, slurmMissing } from '../../../testnet/clusters/slurm/cluster.ts'
 import { output } from '../../../testnet/rootless/command.ts'
-import type { Machine } from '../../../testnet/rootless/machine.ts'
+import type { TestMachine } from '../../../testnet/rootless/machine.ts'
 import type { Bench } from '../bench.ts'
 
 const ROUNDS = 3
@@ -34,7 +34,7 @@ export const bench: Bench = {
 }
 
 /** Until the time that the script prints. */
-async function secondsOf(machine: Machine, script: string): Promise<number> {
+async function secondsOf(machine: TestMachine, script: string): Promise<number> {
   const beganAt = Date.now()
   const printed = await output(machine.command(['bash', '-o', 'pipefail', '-ec', script]))
   return (Number.parseInt(printed, 10) - beganAt) / 1000

@@ -18,7 +18,7 @@ const LINE_MBITS = 100
 const ENDPOINT = fileURLToPath(new URL('./port-endpoint.ts', import.meta.url))
 
 /** A machine, with its address and how to start a program there. */
-interface Machine {
+interface Host {
   address: string
   inside: (argv: string[]) => string[]
 }
@@ -30,7 +30,7 @@ async function ask(child: ChildProcess, request: PortRequest): Promise<PortReply
   return reply
 }
 
-function startEndpoint({ inside }: Machine, cleanup: Cleanup): ChildProcess {
+function startEndpoint({ inside }: Host, cleanup: Cleanup): ChildProcess {
   const [file = '', ...args] = inside([process.execPath, ENDPOINT])
   const child = spawn(file, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
   cleanup.push(() => void child.kill())
@@ -39,7 +39,7 @@ function startEndpoint({ inside }: Machine, cleanup: Cleanup): ChildProcess {
 
 /** The throughput of a port, over that of a stream, once for each round. */
 async function compare(
-  [there, here]: [Machine, Machine],
+  [there, here]: [Host, Host],
   report: (line: string) => void,
   cleanup: Cleanup
 ): Promise<number[]> {
@@ -72,12 +72,12 @@ export const bench: Bench = {
     try {
       const network = await createHomes({ homes: [], publicNodes: 2, rateMbits: LINE_MBITS })
       cleanup.push(() => network.remove())
-      const machineOf = ({ namespace, address }: Place): Machine => ({
+      const hostOf = ({ namespace, address }: Place): Host => ({
         address,
         inside: (argv) => inNamespace(namespace, argv)
       })
       const [there, here] = network.publicNodes as [Place, Place]
-      return { port_over_stream_line: await compare([machineOf(there), machineOf(here)], report, cleanup) }
+      return { port_over_stream_line: await compare([hostOf(there), hostOf(here)], report, cleanup) }
     } finally {
       await runCleanup(cleanup)
     }

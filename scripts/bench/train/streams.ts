@@ -4,7 +4,7 @@
  */
 import { cpus } from 'node:os'
 import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
-import type { Machine } from '../../../testnet/rootless/machine.ts'
+import type { TestMachine } from '../../../testnet/rootless/machine.ts'
 import { Site, siteMissing } from '../../../testnet/rootless/site.ts'
 import type { Bench } from '../bench.ts'
 
@@ -52,7 +52,7 @@ export const bench: Bench = {
 }
 
 /** Starts two providers, and returns the one that submits the jobs. */
-async function startPair(make: (name: string) => Promise<Machine>): Promise<Machine> {
+async function startPair(make: (name: string) => Promise<TestMachine>): Promise<TestMachine> {
   const [first, second] = [await make('first'), await make('second')]
   await first.start()
   await second.start()
@@ -61,7 +61,7 @@ async function startPair(make: (name: string) => Promise<Machine>): Promise<Mach
   return first
 }
 
-async function allReduceMs(requester: Machine): Promise<number> {
+async function allReduceMs(requester: TestMachine): Promise<number> {
   const flags = ['-y', '--nodes', '2', '--per-node', '--ray', 'none', '--cpus', String(cpus().length)]
   const output = await requester.ok('run', ...flags, '--', 'torchrun', 'main.py')
   const ms = /median ([0-9.]+)/.exec(output)?.[1]

@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { clusterOf, NEEDS, test } from '../../../testnet/clusters/slurm/_test.ts'
 import { run } from '../../../testnet/rootless/command.ts'
-import type { Machine } from '../../../testnet/rootless/machine.ts'
+import type { TestMachine } from '../../../testnet/rootless/machine.ts'
 import { ROOT } from '../../root.ts'
 import { missingLines, stepsOf } from '../transcript.ts'
 
 const GPUS = { SWARM_CLAIM_GPUS: 'A100:80GB:1' }
 
-async function follow(t: ExecutionContext, page: string, at: (machine: string) => Machine): Promise<void> {
+async function follow(t: ExecutionContext, page: string, at: (machine: string) => TestMachine): Promise<void> {
   const problems: string[] = []
   let token = ''
   for (const step of stepsOf(readFileSync(join(ROOT, page), 'utf8'))) {

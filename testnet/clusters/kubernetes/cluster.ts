@@ -12,7 +12,7 @@ import { defaultDataDir } from '../../../node/core/config/paths.ts'
 import { readText } from '../../../node/machine/privileged/host/read.ts'
 import { until } from '../../local/process.ts'
 import { assignments, output, type Variables } from '../../rootless/command.ts'
-import { Machine } from '../../rootless/machine.ts'
+import { TestMachine } from '../../rootless/machine.ts'
 import { CLONE, siteMissing } from '../../rootless/site.ts'
 import { API_IP, CNI_PLUGINS, NODE_IP, writeConfig } from './config.ts'
 import { buildImages, IMAGE } from './images.ts'
@@ -129,7 +129,7 @@ export class Kubernetes {
   }
 
   /** A machine that pods reach at `NODE_IP`. Its node offers nothing, has yet to start, and ends with the cluster. */
-  async laptop(name = 'laptop', more: Variables = {}): Promise<Machine> {
+  async laptop(name = 'laptop', more: Variables = {}): Promise<TestMachine> {
     const home = join(this.folder, name)
     const project = join(home, 'project')
     await mkdir(project, { recursive: true })
@@ -146,7 +146,7 @@ export class Kubernetes {
       SWARM_LISTEN: `/ip4/${NODE_IP}/tcp/${this.#nextPort++}`,
       ...more
     }
-    return new Machine({ name, uid: 0, home, project, env, enter: () => this.command() })
+    return new TestMachine({ name, uid: 0, home, project, env, enter: () => this.command() })
   }
 
   async #file(content: object): Promise<string> {

@@ -2,7 +2,7 @@
 import type { NodeStatus } from '../../../node/jobs/node.ts'
 import type { PoolView } from '../../../protocol/pool/types.ts'
 import type { Ran } from '../../rootless/command.ts'
-import type { Machine } from '../../rootless/machine.ts'
+import type { TestMachine } from '../../rootless/machine.ts'
 import { eventually, type Kubernetes } from './cluster.ts'
 
 export const GPU = { count: 1, model: 'A100', memory: '80GB', claimed: true }
@@ -11,10 +11,10 @@ export const RUN = ['run', '-y', '--only', 'mine', '--gpus', '1', '--accept-clai
 export class Release {
   readonly cluster: Kubernetes
   readonly name: string
-  readonly laptop: Machine
+  readonly laptop: TestMachine
   readonly token: string
 
-  private constructor(cluster: Kubernetes, name: string, laptop: Machine, token: string) {
+  private constructor(cluster: Kubernetes, name: string, laptop: TestMachine, token: string) {
     this.cluster = cluster
     this.name = name
     this.laptop = laptop

@@ -6,7 +6,7 @@ import type { AllocationView } from '../../../node/app/cli/slurm/views.ts'
 import type { PoolView } from '../../../protocol/pool/types.ts'
 import { until } from '../../local/process.ts'
 import { output, type Variables } from '../../rootless/command.ts'
-import type { Machine } from '../../rootless/machine.ts'
+import type { TestMachine } from '../../rootless/machine.ts'
 import { clusterOf } from './_test.ts'
 import type { SlurmCluster } from './cluster.ts'
 
@@ -60,7 +60,7 @@ export async function labIn(cluster: SlurmCluster, env: Variables = {}) {
 }
 
 /** A command whose output is read while it runs. It ends with the cluster. */
-export function begin(machine: Machine, ...args: string[]) {
+export function begin(machine: TestMachine, ...args: string[]) {
   const [file = '', ...words] = machine.command(['swarm', ...args])
   const child = spawn(file, words, { stdio: ['ignore', 'pipe', 'pipe'] })
   let text = ''

@@ -7,7 +7,7 @@ import { GIVEN_COPY } from '../../../node/core/code/copies.ts'
 import { until } from '../../local/process.ts'
 import { output, type Variables } from '../../rootless/command.ts'
 import { setUpHome } from '../../rootless/home.ts'
-import { Machine } from '../../rootless/machine.ts'
+import { TestMachine } from '../../rootless/machine.ts'
 import { Site } from '../../rootless/site.ts'
 import { Host, PACKAGES } from './host.ts'
 
@@ -111,18 +111,18 @@ export class SlurmCluster {
   }
 
   /** The one ordinary user, on the login node. `swarm setup` has run in her home, which the compute node shares. */
-  student(env: Variables = {}): Promise<Machine> {
+  student(env: Variables = {}): Promise<TestMachine> {
     return this.#machine('student', this.login, STUDENT_UID, env)
   }
 
   /** A machine outside of the cluster, which only submits jobs. */
-  laptop(env: Variables = {}, name = 'laptop'): Promise<Machine> {
+  laptop(env: Variables = {}, name = 'laptop'): Promise<TestMachine> {
     // Bundling the code costs more than it saves a node that runs no jobs.
     const code: Variables = 'SWARM_SANDBOX' in env ? {} : { [GIVEN_COPY]: join(this.site.folder, 'code') }
     return this.#machine(name, this.outside, STUDENT_UID + 1, { ...code, ...env })
   }
 
-  async #machine(name: string, host: Host, uid: number, more: Variables): Promise<Machine> {
+  async #machine(name: string, host: Host, uid: number, more: Variables): Promise<TestMachine> {
     const { folder } = this.site
     const home = join(folder, name, 'home')
     const project = join(folder, name, 'project')
@@ -133,7 +133,7 @@ export class SlurmCluster {
     const SWARM_LISTEN = String(settings['SWARM_LISTEN']).replace('127.0.0.1', '0.0.0.0')
     const env = { HOME: home, PATH: `${folder}/code/scripts:/usr/bin:/bin`, ...settings, SWARM_LISTEN, ...more }
     const enter = () => [...host.enter(), 'setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups']
-    return new Machine({ name, uid, home, project, env, enter })
+    return new TestMachine({ name, uid, home, project, env, enter })
   }
 
   /** Ends the cluster, and leaves its site to the next one with only the caches. */

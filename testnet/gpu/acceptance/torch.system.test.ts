@@ -5,7 +5,7 @@ import type { ExecutionContext } from 'ava'
 import { downloadWheels, indexOf } from '../../../node/lease/environment/_downloads.ts'
 import { LEVEL_NAMES, type LevelName, LEVELS } from '../../../node/machine/privileged/isolation.ts'
 import { run } from '../../rootless/command.ts'
-import type { Machine } from '../../rootless/machine.ts'
+import type { TestMachine } from '../../rootless/machine.ts'
 import type { Site } from '../../rootless/site.ts'
 import { addMockToJob, buildMockCuda, type MockCuda, whyNoMockCuda } from '../cuda/mock.ts'
 import { GPU_FLAGS, HAS_GPU, providerSettings, test } from './_providers.ts'
@@ -43,7 +43,11 @@ async function deviceFlags(project: string): Promise<string[]> {
 }
 
 /** Runs a program of `job/`, and returns the log and each rank's result. */
-async function runJob<T>(t: ExecutionContext, from: Machine, ...args: string[]): Promise<{ log: string; ranks: T[] }> {
+async function runJob<T>(
+  t: ExecutionContext,
+  from: TestMachine,
+  ...args: string[]
+): Promise<{ log: string; ranks: T[] }> {
   const { project } = from.place
   await cp(JOB, project, { recursive: true })
   const flags = [...(await deviceFlags(project)), '--max-time', '15m']
@@ -65,7 +69,7 @@ async function runOnTwo<T>(
   ...args: string[]
 ): ReturnType<typeof runJob<T>> {
   const index = indexOf(await torchWheels())
-  const start = async (at: 0 | 1): Promise<Machine> =>
+  const start = async (at: 0 | 1): Promise<TestMachine> =>
     await (await site.root(`${name}-${at}`, { env: { ...index, ...providerSettings(at) } })).start()
   const [first, second] = [await start(0), await start(1)]
   await second.invite(first)
@@ -75,7 +79,7 @@ async function runOnTwo<T>(
   return job
 }
 
-async function providerAt(level: LevelName, site: Site): Promise<Machine> {
+async function providerAt(level: LevelName, site: Site): Promise<TestMachine> {
   const wheels = await torchWheels()
   // `auto` gives the full sandbox also without WireGuard.
   const env = { ...providerSettings(0), SWARM_SANDBOX: level === 'full' ? 'auto' : level }

@@ -6,12 +6,12 @@
 import { HOLD_TTL_MS } from '../../../protocol/limits.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import type { Input } from '../../../protocol/inputs.ts'
-import type { Moment } from '../../../protocol/machine.ts'
-import type { PeerMachine, PeerMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
+import type { Moment } from '../../../protocol/state-machine.ts'
+import type { PeerStateMachine, PeerStateMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import { createPeer } from '../../../protocol/peer.ts'
 import type { World } from '../part.ts'
 import { Purpose } from '../math/random.ts'
-import type { MachineFactory } from './node.ts'
+import type { StateMachineFactory } from './node.ts'
 
 /** How a node misbehaves. */
 export type Role = 'liar' | 'hoarder' | 'double-booker'
@@ -38,13 +38,13 @@ export function drawRoles(world: World): Map<number, Role> {
 }
 
 /** The factory for a role's machine; undefined for the real one. */
-export function factoryOf(role: Role | undefined): MachineFactory | undefined {
+export function factoryOf(role: Role | undefined): StateMachineFactory | undefined {
   if (role === 'hoarder') return createHoarder
   return role === 'double-booker' ? createDoubleBooker : undefined
 }
 
 /** A machine whose holds never end by themselves, and which never starts leased work. */
-function createHoarder(options: PeerMachineOptions): PeerMachine {
+function createHoarder(options: PeerStateMachineOptions): PeerStateMachine {
   const machine = createPeer(options)
   const isKept = (effect: Effect): boolean =>
     effect.type !== 'startWork' &&
@@ -81,7 +81,7 @@ type MarkedRecord = PeerRecord & { second?: true }
 const JOB = /j-[0-9a-f]{16}/
 
 /** Two providers under one name: jobs with an odd id go to the second, and the others to the first. */
-function createDoubleBooker(options: PeerMachineOptions): PeerMachine {
+function createDoubleBooker(options: PeerStateMachineOptions): PeerStateMachine {
   const machine = createPeer(options)
   const secondOf = (state: DoubleState): PeerState => state.second ?? machine.initial()
   const apply = (state: DoubleState, record: MarkedRecord): DoubleState => {

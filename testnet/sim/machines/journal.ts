@@ -1,16 +1,16 @@
 /** A simulated node's journal: durable records, which are folded into a snapshot now and then, as in the real store. */
-import type { PeerMachine, PeerRecord, PeerState } from '../../../protocol/peer.ts'
+import type { PeerStateMachine, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 
 /** Number of records after which a new snapshot is made. */
 const SNAPSHOT_EVERY = 256
 
 /** What a node still has after a crash. */
 export class Journal {
-  #machine: PeerMachine
+  #machine: PeerStateMachine
   #snapshot: PeerState
   #records: PeerRecord[] = []
 
-  constructor(machine: PeerMachine) {
+  constructor(machine: PeerStateMachine) {
     this.#machine = machine
     this.#snapshot = machine.initial()
   }

@@ -5,11 +5,11 @@
 import { Driver } from '../../../protocol/driver.ts'
 import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
 import type { Input } from '../../../protocol/inputs.ts'
-import type { Moment, PeerOptions } from '../../../protocol/machine.ts'
+import type { Moment, PeerOptions } from '../../../protocol/state-machine.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { MAX_SKEW_MS, HEARTBEAT_EVERY_MS, MESSAGE_TTL_MS } from '../../../protocol/limits.ts'
 import type { Heartbeat, Message, PeerId, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
-import type { PeerMachine, PeerMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
+import type { PeerStateMachine, PeerStateMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import { createPeer } from '../../../protocol/peer.ts'
 import type { Ledger } from '../../../protocol/reputation/ledger.ts'
 import type { Kernel } from '../kernel.ts'
@@ -33,7 +33,7 @@ export interface Packet {
 }
 
 /** Creates a node's machine: the real one, or a misbehaving one around it. */
-export type MachineFactory = (options: PeerMachineOptions) => PeerMachine
+export type StateMachineFactory = (options: PeerStateMachineOptions) => PeerStateMachine
 
 /** Writes the event logs of all nodes. */
 export interface NodeLog {
@@ -83,11 +83,11 @@ export interface NodeOptions {
   self: PeerId
   host: Host
   rng: SimRng
-  peer: Omit<PeerOptions, 'self'> & PeerMachineOptions
+  peer: Omit<PeerOptions, 'self'> & PeerStateMachineOptions
   settings: ProviderSettings
   /** Whether it may crash, so that its records must be kept. */
   crashes: boolean
-  factory?: MachineFactory
+  factory?: StateMachineFactory
   /** What passed between it and others before the run. */
   reputation?: Ledger | undefined
   /** Whether heartbeats from which nothing follows bypass the machine (`steady.ts`). @default true */
@@ -119,7 +119,7 @@ export class MachineNode {
   life = 0
   settings: ProviderSettings
   #host: Host
-  #machine: PeerMachine
+  #machine: PeerStateMachine
   #journal: Journal | undefined
   #timers = new Map<string, number>()
   #driver: Driver<PeerState, PeerRecord>

@@ -4,7 +4,7 @@ import { createCompletionRanker } from '../../../protocol/market/ranker.ts'
 import { EQUAL_SPEED } from '../../../protocol/market/speeds.ts'
 import type { Hash } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import type { PeerMachineOptions } from '../../../protocol/peer.ts'
+import type { PeerStateMachineOptions } from '../../../protocol/peer.ts'
 import type { World } from '../part.ts'
 import { Purpose } from '../math/random.ts'
 import { factoryOf, type Role } from './adversaries.ts'
@@ -23,7 +23,7 @@ export class Peers {
   #nodes: Array<MachineNode | undefined>
   #ids: PeerId[]
   #nodeOf = new Map<PeerId, number>()
-  #options: Omit<PeerMachineOptions, 'self'>
+  #options: Omit<PeerStateMachineOptions, 'self'>
   /** Whether nodes can crash. Journals are kept only then. */
   #crashes: boolean
 

@@ -8,7 +8,7 @@ import { Host } from '../host.ts'
 import { Lan } from '../lan.ts'
 import type { Workplace } from '../scenario.ts'
 import { providerImage } from './image.ts'
-import { Machine } from './machine.ts'
+import { VirtualMachine } from './virtual-machine.ts'
 
 export interface AttestedSite extends AsyncDisposable {
   folder: string
@@ -17,7 +17,7 @@ export interface AttestedSite extends AsyncDisposable {
   lan: Lan
   host: Host
   /** It is off, and has a token. */
-  machine: Machine
+  machine: VirtualMachine
 }
 
 export async function enrolledSite({ shell, file, scratch, logs }: Workplace): Promise<AttestedSite> {
@@ -27,7 +27,7 @@ export async function enrolledSite({ shell, file, scratch, logs }: Workplace): P
   const folder = mkdtempSync(join(scratch, 'site-'))
   resources.defer(() => rmSync(folder, { recursive: true, force: true }))
   const lan = resources.adopt(new Lan(folder, logs), (lan) => lan.close())
-  const machine = resources.adopt(new Machine(shell, lan, folder, logs), (machine) => machine.cutPower())
+  const machine = resources.adopt(new VirtualMachine(shell, lan, folder, logs), (machine) => machine.cutPower())
   await copyDisk(shell, join(built, 'disk.img'), machine.bootDisk)
   await machine.prepare()
   await lan.ready(shell)

@@ -5,7 +5,7 @@ import { capitalised } from '../../format/text.ts'
 import { Earnings } from './earnings.tsx'
 import { Exchange } from './exchange.tsx'
 import { Guests } from './guests.tsx'
-import { Machine } from './machine.tsx'
+import { MachineUsage } from './machine.tsx'
 import { Offer, onlySubmits } from './offer.tsx'
 import { OwnJobs } from './own-jobs.tsx'
 import { People } from './people.tsx'
@@ -33,7 +33,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
       <Pools status={status} />
       {!isRequester && (
         <>
-          <Machine />
+          <MachineUsage />
           <Guests status={status} />
           <div class="columns">
             <Exchange />

@@ -26,7 +26,7 @@ const SHOWN: readonly Shown[] = [
   { level: 'powerW', name: 'Power', unit: 'W', by: 1, max: () => 0 }
 ]
 
-export function Machine(): JSX.Element {
+export function MachineUsage(): JSX.Element {
   const { data, failure } = useLive<{ meters: UsageMeter[] }>('provider/usage', EVERY_MS)
   const meters = data?.meters ?? []
   const startAt = Math.min(...meters.flatMap(({ series }) => series?.startAt || []))

@@ -2,7 +2,7 @@ import type { ProviderSettings } from '../../../../protocol/provider-settings.ts
 import type { Clock } from '../../../core/clock.ts'
 import type { takeQuote } from '../../attestation/evidence/tpm.ts'
 import type { Host } from '../host/host.ts'
-import type { MachineChanges } from '../host/machine.ts'
+import type { StateMachineChanges } from '../host/state-machine.ts'
 import type { WorkContext } from '../host/work.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 
@@ -25,5 +25,5 @@ export interface NodeOverrides {
    * peers.
    */
   failure?: AbortSignal
-  machine?: MachineChanges
+  machine?: StateMachineChanges
 }

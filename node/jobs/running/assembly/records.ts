@@ -18,7 +18,7 @@ import { Models } from '../../../files/models/models.ts'
 import { StoredTokens } from '../../../files/web/stored-tokens.ts'
 import { Receipts } from '../../receipts/receipts.ts'
 import { EndedJobs } from '../ended-jobs.ts'
-import { createMachine, type MachineChanges } from '../host/machine.ts'
+import { createStateMachine, type StateMachineChanges } from '../host/state-machine.ts'
 import type { Fold } from '../../../core/store/snapshot.ts'
 import { BlobStore } from '../../../files/transfer/blobs.ts'
 import { JobFiles } from '../../../files/transfer/job-files.ts'
@@ -35,7 +35,7 @@ const LOOKUP_LIMIT = 32
 /** @returns the stores, and the state recovered from the journal */
 export async function openRecords(
   foundation: Foundation & Pick<OwnSetsOptions, 'keptSource'> & { p2p: Pick<P2p, 'lookup'> },
-  changes: MachineChanges | undefined,
+  changes: StateMachineChanges | undefined,
   cleanup: AsyncDisposableStack
 ) {
   const { config, clock, store, identity, self, sign, verify, events, warnings, keptSource } = foundation
@@ -89,7 +89,7 @@ export async function openRecords(
   const ownImages = new OwnImages(images, (job) => files.get(job)?.image, packages)
   await Promise.all([blobs.open(clock.wallMs()), files.open(), library.open()])
 
-  const machine = createMachine(identity, config, changes)
+  const machine = createStateMachine(identity, config, changes)
   const recovered = await store.recover(machine as Fold<PeerState>)
   if (recovered.replay.truncated)
     warnings.push('the last entry of the journal was incomplete and has been dropped; no other node had relied on it')

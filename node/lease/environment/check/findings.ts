@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { STRICT_FAILURE } from '../../../files/transfer/log-notes.ts'
 import { satisfies } from '../packages/version-ranges.ts'
-import { acceptsPython } from '../project/machines.ts'
+import { acceptsPython } from '../project/platforms.ts'
 import type { Declarations } from './declarations.ts'
 
 export const Findings = z.object({

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { machineOf, mergeLocks } from './merged-lock.ts'
+import { architectureOf, mergeLocks } from './merged-lock.ts'
 import { formatLock, parseLock } from './requirements.ts'
 
 const [A, B, C] = ['a', 'b', 'c'].map((digit) => digit.repeat(64)) as [string, string, string]
@@ -24,5 +24,5 @@ test('a lock for several architectures has all wheels of a package, and markers 
     `torch==2.9 ; platform_machine == "x86_64" --hash=sha256:${A}`
   ])
   t.is(parseLock(text).length, 5, 'older versions read it too')
-  t.is(machineOf('constructor'), undefined)
+  t.is(architectureOf('constructor'), undefined)
 })

@@ -10,7 +10,7 @@ import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
 import { type DeclaredRay, isSupportedRay } from './ray/declared-ray.ts'
 import { explainPip } from './explain.ts'
 import { listLocalWheels } from './local-wheels.ts'
-import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
+import { type Architecture, architectureOf, mergeLocks } from './merged-lock.ts'
 import { type PinnedRequirement, pinningProject, sourceFinder, withoutExplicit } from './own-source.ts'
 import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
 import { indexVersions, nameIn, parseCause, type PipProblem, pipProblem } from './pip-problem.ts'
@@ -300,26 +300,26 @@ class Resolver {
   async #forAll(requirements: readonly Requirement[], own: LockEntry[]): Promise<LockEntry[]> {
     const { architectures = [], onProgress } = this.#run
     const flags = uvFlags((await this.#host.settings()).env)
-    const ask = async ({ platform }: Machine, pins: string): Promise<UvEnd<LockEntry[]>> => {
+    const ask = async ({ platform }: Architecture, pins: string): Promise<UvEnd<LockEntry[]>> => {
       const end = await this.#askUv(requirements, `${flags} --python-platform ${platform}`, pins)
       // Each architecture has files of its own, so the right hash of one does not speak for the others.
       const problem = 'result' in end ? hashProblem(requirements, end.result) : undefined
       return problem === undefined ? end : { output: `error: ${problem.message}` }
     }
-    const self = machineOf(process.arch)
+    const self = architectureOf(process.arch)
     if (self === undefined) return own
     const locks = new Map([[self.name, own]])
-    for (const machine of architectures.flatMap((arch) => machineOf(arch) ?? [])) {
-      onProgress(`resolving the requirements for ${machine.name}`)
-      const same = await ask(machine, pinsOf(locks.get(self.name) ?? own))
-      const found = 'result' in same ? same : await ask(machine, '')
+    for (const architecture of architectures.flatMap((arch) => architectureOf(arch) ?? [])) {
+      onProgress(`resolving the requirements for ${architecture.name}`)
+      const same = await ask(architecture, pinsOf(locks.get(self.name) ?? own))
+      const found = 'result' in same ? same : await ask(architecture, '')
       if (!('result' in found)) {
         checkReached(found.output)
         // Members with this architecture then fail by themselves, and the job looks for others.
-        onProgress(`the packages cannot be resolved for ${machine.name}: ${reasonOf(found.output)}`)
+        onProgress(`the packages cannot be resolved for ${architecture.name}: ${reasonOf(found.output)}`)
         continue
       }
-      locks.set(machine.name, found.result)
+      locks.set(architecture.name, found.result)
       if (found === same) continue
       const again = await ask(self, pinsOf(found.result))
       if ('result' in again) locks.set(self.name, again.result)

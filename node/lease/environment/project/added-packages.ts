@@ -3,7 +3,7 @@ import { LayerError, LayerErrorCode } from '../errors.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
 import { type Declared, extrasAndMarker, nameIn, NO_SETS, type Origin, type ProjectFile } from './declared.ts'
 import { CUDA_LIBRARY } from './fetch/download-size.ts'
-import { holds, MACHINES } from './machines.ts'
+import { holds, PLATFORMS } from './platforms.ts'
 import { readPipLines } from './pip-lines.ts'
 import type { ScriptMetadata } from './program/script-metadata.ts'
 import type { PipLineOptions } from './requirement.ts'
@@ -118,5 +118,5 @@ function has(packages: readonly Declared[], wanted: Declared): boolean {
 function hasEverywhere(packages: readonly Declared[], wanted: Declared): boolean {
   const lines = linesFor(packages, wanted)
   const markers = lines.map((each) => termsOf(each).marker)
-  return lines.some(hasSource) || MACHINES.every((machine) => markers.some((each) => !each || holds(each, machine)))
+  return lines.some(hasSource) || PLATFORMS.every((platform) => markers.some((each) => !each || holds(each, platform)))
 }

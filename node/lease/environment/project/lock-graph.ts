@@ -4,7 +4,7 @@ import { normalName } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { type Declared, isPypi, type ProjectFile, pytorchOptions } from './declared.ts'
 import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
-import { acceptsPython, holds, type Machine, MACHINES, markerOf, pythonWithin } from './machines.ts'
+import { acceptsPython, holds, type Platform, PLATFORMS, markerOf, pythonWithin } from './platforms.ts'
 
 /** What a project or a package needs. */
 export interface Need {
@@ -59,14 +59,14 @@ export interface LockedSet extends Pick<PackageSet, 'kind' | 'name' | 'conflicts
 
 /** All packages that the project needs on Linux. */
 export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
-  const fitting = MACHINES.filter(({ python }) => acceptsPython(lock.python, python))
-  const machines = fitting.length === 0 ? MACHINES : fitting
+  const fitting = PLATFORMS.filter(({ python }) => acceptsPython(lock.python, python))
+  const platforms = fitting.length === 0 ? PLATFORMS : fitting
   const byName = Map.groupBy(lock.packages, ({ name }) => normalName(name))
   const graphOf = (sets: readonly LockedSet[]): Graph => {
     const needs = [...lock.needs, ...sets.flatMap((set) => set.needs)]
     const extras = sets.flatMap(({ inMarkers }) => inMarkers ?? [])
     const graph: Graph = new Map()
-    for (const machine of machines) addNeeded(graph, machine, extras, needs, byName)
+    for (const platform of platforms) addNeeded(graph, platform, extras, needs, byName)
     return graph
   }
   const namesOf = (graph: Graph): Set<string> => new Set([...graph.keys()].map(({ name }) => normalName(name)))
@@ -78,7 +78,7 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
   const chosen = chooseSets(sets, namesOf(graphOf([])), wanted)
   const rows = [...graphOf(chosen)].map(([locked, { on, needs }]) => ({
     locked,
-    marker: markerOf([...on], machines),
+    marker: markerOf([...on], platforms),
     needs: [...needs]
   }))
   return {
@@ -108,7 +108,7 @@ export function declaredOf(
  */
 export function refuseStale(packages: readonly LockedPackage[], needs: readonly Need[], renew: string): void {
   for (const { name, marker, accepts = '' } of needs) {
-    if (marker !== undefined && !MACHINES.every((machine) => holds(marker, machine))) continue
+    if (marker !== undefined && !PLATFORMS.every((platform) => holds(marker, platform))) continue
     // `satisfies` sees only numbers, and 2.0.post1 is above 2.0.
     const fits = ({ version, from }: LockedPackage): boolean =>
       from !== undefined || /[^\d.]/.test(version) || /[a-z]/i.test(accepts) || satisfies(version, accepts)
@@ -117,23 +117,23 @@ export function refuseStale(packages: readonly LockedPackage[], needs: readonly 
   }
 }
 
-/** For each package, the machines that get it and the packages that it needs there. */
-type Graph = Map<LockedPackage, { on: Set<Machine>; needs: Set<string> }>
+/** For each package, the platforms that get it and the packages that it needs there. */
+type Graph = Map<LockedPackage, { on: Set<Platform>; needs: Set<string> }>
 
-/** Adds all packages that one kind of machine gets. */
+/** Adds all packages that one platform gets. */
 function addNeeded(
   graph: Graph,
-  machine: Machine,
+  platform: Platform,
   projectExtras: readonly string[],
   needs: readonly Need[],
   byName: ReadonlyMap<string, readonly LockedPackage[]>
 ): void {
   const found = new Map<LockedPackage, Set<string>>()
-  const isTrue = (marker: string | undefined): boolean => marker === undefined || holds(marker, machine, projectExtras)
+  const isTrue = (marker: string | undefined): boolean => marker === undefined || holds(marker, platform, projectExtras)
   const queue = needs.filter(({ marker }) => isTrue(marker))
   // The queue grows while it is worked off.
   for (const need of queue) {
-    const each = choose(byName.get(normalName(need.name)) ?? [], need, machine.python, isTrue)
+    const each = choose(byName.get(normalName(need.name)) ?? [], need, platform.python, isTrue)
     if (each === undefined) continue
     const extras = found.get(each)
     const added = (need.extras ?? []).filter((extra) => extras?.has(extra) !== true)
@@ -146,7 +146,7 @@ function addNeeded(
     queue.push(...more)
     const row = graph.get(each) ?? { on: new Set(), needs: new Set() }
     graph.set(each, row)
-    row.on.add(machine)
+    row.on.add(platform)
     for (const { name } of more) row.needs.add(normalName(name))
   }
 }

@@ -8,7 +8,7 @@ import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
 import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
 import { declaredOf, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
-import { acceptsPython, holds, type Machine, MACHINES, markerOf } from './machines.ts'
+import { acceptsPython, holds, type Platform, PLATFORMS, markerOf } from './platforms.ts'
 
 const Place = z.looseObject({
   url: z.string().optional(),
@@ -60,17 +60,19 @@ export async function readPylock(path: string, wanted: Wanted): Promise<ProjectF
 export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
   const lock = Pylock.parse(parseToml(text))
   const chosen = chosenSets(lock, wanted)
-  const allowed = MACHINES.filter(({ python }) => acceptsPython(lock['requires-python'], python))
-  const machines = allowed.length === 0 ? MACHINES : allowed
+  const allowed = PLATFORMS.filter(({ python }) => acceptsPython(lock['requires-python'], python))
+  const platforms = allowed.length === 0 ? PLATFORMS : allowed
   const rows = lock.packages.flatMap((row) => {
     const marker = withSets(row.marker, lock, chosen)
-    const on = machines.filter((machine) => marker === '' || holds(marker, machine))
+    const on = platforms.filter((platform) => marker === '' || holds(marker, platform))
     // Only the provider knows its patch release of Python, so such markers go there as they are.
     const isKept = /["']3\.\d+\.\d/.test(marker) && marker.length <= MAX_MARKER_CHARS
-    return on.length === 0 ? [] : { locked: lockedOf(row), marker: isKept ? marker : markerOf(on, machines), on }
+    return on.length === 0 ? [] : { locked: lockedOf(row), marker: isKept ? marker : markerOf(on, platforms), on }
   })
   // `pip lock` lists the wheels of one Python and one system, without saying which.
-  const fitting = machines.filter((each) => rows.every(({ locked, on }) => !on.includes(each) || hasFile(locked, each)))
+  const fitting = platforms.filter((each) =>
+    rows.every(({ locked, on }) => !on.includes(each) || hasFile(locked, each))
+  )
   return {
     packages: declaredOf(rows),
     options: rows.flatMap(({ locked }) => pytorchOptions(locked.index)),
@@ -79,7 +81,7 @@ export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
     isExact: fitting.length > 0,
     changes: fitting.length > 0 ? [] : ['the lock is for another system or Python, so only its versions are used'],
     chosen,
-    python: fitting.length === MACHINES.length ? undefined : fitting[0]?.python
+    python: fitting.length === PLATFORMS.length ? undefined : fitting[0]?.python
   }
 }
 
@@ -87,7 +89,7 @@ export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
 function chosenSets(lock: Pylock, wanted: Wanted): string[] {
   const namesWith = (...chosen: string[]): Set<string> => {
     const isOn = ({ marker }: Package): boolean =>
-      marker === '' || MACHINES.some((machine) => holds(withSets(marker, lock, chosen), machine))
+      marker === '' || PLATFORMS.some((platform) => holds(withSets(marker, lock, chosen), platform))
     return new Set(lock.packages.filter(isOn).map(({ name }) => name))
   }
   const setsOf = (kind: PackageSet['kind'], names: string[]): PackageSet[] =>
@@ -109,7 +111,7 @@ function withSets(marker: string, lock: Pylock, chosen: readonly string[]): stri
   })
 }
 
-function hasFile({ from, files }: LockedPackage, { python }: Machine): boolean {
+function hasFile({ from, files }: LockedPackage, { python }: Platform): boolean {
   const fits = new RegExp(`-(none|abi3|cp${python.replace('.', '')})-`)
   return (
     from !== undefined ||

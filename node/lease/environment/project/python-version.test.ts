@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { projectFolder } from './_project.ts'
-import { pythonWithin } from './machines.ts'
+import { pythonWithin } from './platforms.ts'
 import { findProject } from './packages.ts'
 import { projectPython } from './python-version.ts'
 

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path'
 import { withParents } from '../../../core/disk/folder.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
-import { acceptsPython, pythonWithin } from './machines.ts'
+import { acceptsPython, pythonWithin } from './platforms.ts'
 
 /** The files that name a version, the one that counts first, each with a reader for its range. */
 const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => Promise<string | undefined>]> = [

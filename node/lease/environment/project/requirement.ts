@@ -5,7 +5,7 @@ import { unescape as unescapeUrl } from 'node:querystring'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName, parseRequirements, type Requirement } from '../packages/requirements.ts'
 import { askedAs, type Declared, FROM_GIT, FROM_URL, hashesIn, itself, local, type Origin } from './declared.ts'
-import { holds, MACHINES } from './machines.ts'
+import { holds, PLATFORMS } from './platforms.ts'
 
 export const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /** The file of a release begins with its package's name. The archive of a repository does not. */
@@ -40,7 +40,7 @@ export function declaredBy(line: string, dir: string, { isForPip }: PipLineOptio
   const requirement = requirementOf(line)
   const marker = (requirement?.text ?? line).split(requirement === undefined ? /\s;|;\s/ : ';')[1]
   const isDecided = marker !== undefined && !(isForPip === true && PYTHON_MARKER.test(marker))
-  if (isDecided && !MACHINES.some((machine) => holds(marker, machine))) return []
+  if (isDecided && !PLATFORMS.some((platform) => holds(marker, platform))) return []
   if (requirement === undefined) return [askedAs(fromPlace(line, dir), line)]
   const { name, version, hashes } = requirement
   // PyPI has no builds such as 2.9.0+cu126.

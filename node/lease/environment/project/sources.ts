@@ -18,7 +18,7 @@ import {
   pytorchOptions,
   TORCH
 } from './declared.ts'
-import { holds, MACHINES } from './machines.ts'
+import { holds, PLATFORMS } from './platforms.ts'
 
 const Index = z.looseObject({
   name: z.string().default(''),
@@ -139,7 +139,7 @@ export class Sources {
     if (declared.problem !== undefined) return [declared]
     const fitting = [...(own === undefined ? [] : [own]), ...(this.#byName.get(name) ?? [])].filter(
       ({ marker, extra, group }) =>
-        (marker === undefined || MACHINES.some((machine) => holds(marker, machine))) &&
+        (marker === undefined || PLATFORMS.some((platform) => holds(marker, platform))) &&
         (extra === undefined || chosen.includes(`extra ${extra}`)) &&
         (group === undefined || chosen.includes(`group ${group}`))
     )

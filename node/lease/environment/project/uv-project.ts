@@ -6,7 +6,7 @@ import { NO_SETS, type ProjectFile } from './declared.ts'
 import { safeReason } from './fetch/downloads.ts'
 import { openExportCache } from './fetch/export-cache.ts'
 import { runUv, type UvRun } from './fetch/local-uv.ts'
-import { holds, MACHINES } from './machines.ts'
+import { holds, PLATFORMS } from './platforms.ts'
 import { packagesOfPylock } from './pylock-file.ts'
 
 const EXPORT = ['export', '--format=pylock.toml']
@@ -78,7 +78,7 @@ export async function withUvVersions(file: ProjectFile, settings: readonly strin
   if (problem !== undefined)
     return { ...file, changes: [...(file.changes ?? []), `versions without uv's ${settings.join(', ')}: ${problem}`] }
   const pins = [...stdout.matchAll(/^[\w.-]+==\S+(?: ; ([^#\n]*))?/gm)].flatMap(([line, marker]) =>
-    marker === undefined || MACHINES.some((machine) => holds(marker, machine)) ? `-c ${line}` : []
+    marker === undefined || PLATFORMS.some((platform) => holds(marker, platform)) ? `-c ${line}` : []
   )
   return { ...file, options: [...file.options, ...pins] }
 }

@@ -3,16 +3,16 @@
  * that have served to escape from sandboxes. All others are allowed, since Ray, Python and CUDA use most of them.
  */
 
-type Machine = 'x64' | 'arm64'
+type Architecture = 'x64' | 'arm64'
 
 /** AUDIT_ARCH_* of linux/audit.h. */
-const AUDIT_ARCH: Record<Machine, number> = { x64: 0xc000003e, arm64: 0xc00000b7 }
+const AUDIT_ARCH: Record<Architecture, number> = { x64: 0xc000003e, arm64: 0xc00000b7 }
 
 /**
  * Calls that fail with EPERM, as most of them do anyway for a process without privileges. The numbers are from the
  * kernel's asm/unistd.h. A call has no number on an architecture that lacks it.
  */
-const DENIED: Record<string, Partial<Record<Machine, number>>> = {
+const DENIED: Record<string, Partial<Record<Architecture, number>>> = {
   // Mounts and other namespaces
   mount: { x64: 165, arm64: 40 },
   umount2: { x64: 166, arm64: 39 },
@@ -118,32 +118,32 @@ export const errno = (value: number): number => 0x00050000 | value
 
 export type Instruction = [code: number, jumpTrue: number, jumpFalse: number, k: number]
 
-/** The filter for a machine. Undefined on an architecture without a table, where bwrap runs without a filter. */
-export function seccompProgram(machine: string = process.arch): Buffer | undefined {
-  return machine === 'x64' || machine === 'arm64' ? encode(instructions(machine)) : undefined
+/** The filter for an architecture. Undefined for one without a table, where bwrap runs without a filter. */
+export function seccompProgram(arch: string = process.arch): Buffer | undefined {
+  return arch === 'x64' || arch === 'arm64' ? encode(instructions(arch)) : undefined
 }
 
-function instructions(machine: Machine): Instruction[] {
-  const denied = Object.values(DENIED).flatMap((numbers) => numbers[machine] ?? [])
+function instructions(arch: Architecture): Instruction[] {
+  const denied = Object.values(DENIED).flatMap((numbers) => numbers[arch] ?? [])
   return [
     [LOAD, 0, 0, ARCH],
-    [JEQ, 1, 0, AUDIT_ARCH[machine]],
+    [JEQ, 1, 0, AUDIT_ARCH[arch]],
     [RETURN, 0, 0, errno(ENOSYS)],
     [LOAD, 0, 0, NR],
-    ...(machine === 'x64' ? failIf(JGE, X32_SYSCALL_BIT, ENOSYS) : []),
+    ...(arch === 'x64' ? failIf(JGE, X32_SYSCALL_BIT, ENOSYS) : []),
     ...denied.flatMap((nr) => failIf(JEQ, nr, EPERM)),
-    ...failIf(JEQ, RESTRICTED.clone3[machine], ENOSYS),
-    [JEQ, 0, 4, RESTRICTED.clone[machine]],
+    ...failIf(JEQ, RESTRICTED.clone3[arch], ENOSYS),
+    [JEQ, 0, 4, RESTRICTED.clone[arch]],
     [LOAD, 0, 0, ARG0],
     [JSET, 0, 1, CLONE_NAMESPACES],
     [RETURN, 0, 0, errno(EPERM)],
     [RETURN, 0, 0, ALLOW],
-    [JEQ, 0, ALLOWED_FAMILIES.length + 3, RESTRICTED.socket[machine]],
+    [JEQ, 0, ALLOWED_FAMILIES.length + 3, RESTRICTED.socket[arch]],
     [LOAD, 0, 0, ARG0],
     ...ALLOWED_FAMILIES.map((family, index): Instruction => [JEQ, ALLOWED_FAMILIES.length - index, 0, family]),
     [RETURN, 0, 0, errno(EAFNOSUPPORT)],
     [RETURN, 0, 0, ALLOW],
-    [JEQ, 0, 1 + 2 * TERMINAL_IOCTLS.length, RESTRICTED.ioctl[machine]],
+    [JEQ, 0, 1 + 2 * TERMINAL_IOCTLS.length, RESTRICTED.ioctl[arch]],
     [LOAD, 0, 0, ARG1],
     ...TERMINAL_IOCTLS.flatMap((request) => failIf(JEQ, request, EPERM)),
     [RETURN, 0, 0, ALLOW]

@@ -2,7 +2,7 @@
 import { satisfies } from '../../packages/version-ranges.ts'
 import { excluding } from '../../packages/optional-requirements.ts'
 import { TORCH } from '../declared.ts'
-import { holds, MACHINES } from '../machines.ts'
+import { holds, PLATFORMS } from '../platforms.ts'
 import type { Dependency, Distribution, Distributions } from './distributions.ts'
 
 /** The distributions that have one of these modules or commands. Several can share a namespace such as `google`. */
@@ -13,7 +13,7 @@ export function providing(all: Distributions, uses: Iterable<string>): Distribut
 
 export function dependenciesOnLinux({ dependencies }: Distribution, extras: readonly string[] = []): Dependency[] {
   return dependencies.filter(
-    ({ marker }) => marker === undefined || MACHINES.some((machine) => holds(marker, machine, extras))
+    ({ marker }) => marker === undefined || PLATFORMS.some((platform) => holds(marker, platform, extras))
   )
 }
 

@@ -4,19 +4,19 @@ import { TERMS_BOUNDS } from '../../../../protocol/limits.ts'
 import { bodyDigest, sealEnvelope } from '../../../../protocol/messages/envelope.ts'
 import type { Message, Signed } from '../../../../protocol/messages/messages.ts'
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
-import { createPeer, type PeerMachine, type PeerMachineOptions } from '../../../../protocol/peer.ts'
+import { createPeer, type PeerStateMachine, type PeerStateMachineOptions } from '../../../../protocol/peer.ts'
 import type { Config } from '../../../core/config/index.ts'
 import type { Identity } from '../../../network/p2p/identity.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
 /** The wallet's signer, and overrides for tests and the testnet. */
-export type MachineChanges = Pick<PeerMachineOptions, 'ranker' | 'terms' | 'edition' | 'vouchers'>
+export type StateMachineChanges = Pick<PeerStateMachineOptions, 'ranker' | 'terms' | 'edition' | 'vouchers'>
 
-export function createMachine(
+export function createStateMachine(
   { peer: self, sign }: Pick<Identity, 'peer' | 'sign'>,
   config: Config,
-  changes: MachineChanges = {}
-): PeerMachine {
+  changes: StateMachineChanges = {}
+): PeerStateMachine {
   const { network, restarts } = config
   const hash = (data: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(data).digest())
   const seal = (nested: Signed<Message>): Uint8Array => sealEnvelope(nested, { network, sign })

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { satisfies } from '../packages/version-ranges.ts'
-import { holds, MACHINES, markerOf } from './machines.ts'
+import { holds, PLATFORMS, markerOf } from './platforms.ts'
 
 const here = { python: '3.11', arch: 'x86_64' }
 
@@ -39,14 +39,14 @@ test('versions are compared by their numbers', (t) => {
     t.false(satisfies(version, specifier), `${version} ${specifier}`)
 })
 
-test('a marker for some machines is true on these alone', (t) => {
-  t.is(markerOf(MACHINES, MACHINES), '')
-  const old = MACHINES.filter(({ python }) => python === '3.11')
-  t.is(markerOf(old, MACHINES), 'python_version == "3.11"')
-  const some = MACHINES.filter(({ python, arch }) => arch === 'x86_64' || python >= '3.13')
-  const marker = markerOf(some, MACHINES)
+test('a marker for some platforms is true on these alone', (t) => {
+  t.is(markerOf(PLATFORMS, PLATFORMS), '')
+  const old = PLATFORMS.filter(({ python }) => python === '3.11')
+  t.is(markerOf(old, PLATFORMS), 'python_version == "3.11"')
+  const some = PLATFORMS.filter(({ python, arch }) => arch === 'x86_64' || python >= '3.13')
+  const marker = markerOf(some, PLATFORMS)
   t.deepEqual(
-    MACHINES.filter((machine) => holds(marker, machine)),
+    PLATFORMS.filter((platform) => holds(marker, platform)),
     some
   )
 })

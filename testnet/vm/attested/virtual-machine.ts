@@ -18,7 +18,7 @@ const MACHINE = [
   ...['-drive', `if=pflash,format=raw,readonly=on,file=${FIRMWARE}`]
 ]
 
-export class Machine {
+export class VirtualMachine {
   readonly bootDisk: string
   readonly operatorDisk: string
   readonly scratchDisk: string

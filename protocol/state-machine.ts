@@ -30,7 +30,7 @@ export interface Decision<S, R> {
 }
 
 /** Synchronous and total, without side effects. Invalid input is dropped with an `emit` effect and never throws. */
-export interface Machine<S, R extends JournalRecord, I = Input> {
+export interface StateMachine<S, R extends JournalRecord, I = Input> {
   initial: () => S
   decide: (state: S, input: I, at: Moment) => Decision<S, R>
   apply: (state: S, record: R) => S

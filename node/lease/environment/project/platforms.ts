@@ -1,20 +1,19 @@
 /**
- * The kinds of machines that providers are, as far as the packages of a lock differ between them. The lock of a project is
- * for all systems. Each condition in it is tried for each kind, so that what is sent has only the few that are left.
+ * The platforms that providers have, and environment markers (PEP 508) on them. A project's lock covers all systems.
+ * Each of its markers is evaluated for each platform, so that providers get only the markers that still matter.
  */
 import { ownValue } from '../../../../protocol/own-value.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { LOCKED_ARCHITECTURES, LOCKED_PYTHONS } from '../python-lock.ts'
 
-/** A Python and a processor. */
-export interface Machine {
+/** A Python version and a CPU architecture. */
+export interface Platform {
   /** Such as `3.11`. */
   python: string
   arch: string
 }
 
-/** All kinds. */
-export const MACHINES: readonly Machine[] = LOCKED_PYTHONS.flatMap((python) =>
+export const PLATFORMS: readonly Platform[] = LOCKED_PYTHONS.flatMap((python) =>
   LOCKED_ARCHITECTURES.map((arch) => ({ python, arch }))
 )
 
@@ -35,8 +34,8 @@ const SAME: Readonly<Record<string, string>> = Object.freeze({
 
 const TOKEN = /\s*(\(|\)|'[^']*'|"[^"]*"|===|==|~=|!=|<=|>=|<|>|not\s+in\b|[A-Za-z_][\w.]*)/y
 
-/** Whether a marker (PEP 508) is true on a machine. One that cannot be read counts as true. @param extras those that are installed */
-export function holds(given: string, { python, arch }: Machine, extras: readonly string[] = []): boolean {
+/** Whether a marker (PEP 508) is true on a platform. One that cannot be read counts as true. @param extras those that are installed */
+export function holds(given: string, { python, arch }: Platform, extras: readonly string[] = []): boolean {
   const marker = given.replaceAll(/\bextra\s*([=!]=)\s*["']([^"']*)["']/g, (whole, operator: string, name: string) =>
     extras.includes(name) ? `extra ${operator} ""` : whole
   )
@@ -121,15 +120,15 @@ function compare(left: string, operator: string, right: string, isVersion: boole
   return true
 }
 
-/** A marker that is true on these machines alone, of all for which a project is made. Empty if it is true on all. */
-export function markerOf(some: readonly Machine[], all: readonly Machine[]): string {
+/** A marker that is true on these platforms alone, of all for which a project is made. Empty if it is true on all. */
+export function markerOf(some: readonly Platform[], all: readonly Platform[]): string {
   if (some.length === all.length) return ''
-  const groups = [...Map.groupBy(some, ({ arch }) => arch)].map(([arch, machines]) => ({
-    pythons: machines.map(({ python }) => `python_version == "${python}"`).join(' or '),
-    isAll: machines.length === all.filter((each) => each.arch === arch).length,
+  const groups = [...Map.groupBy(some, ({ arch }) => arch)].map(([arch, platforms]) => ({
+    pythons: platforms.map(({ python }) => `python_version == "${python}"`).join(' or '),
+    isAll: platforms.length === all.filter((each) => each.arch === arch).length,
     ofArch: `platform_machine == "${arch}"`
   }))
-  // What is the same for all processors need not name them.
+  // What is the same for all architectures need not name them.
   const [first = '', ...others] = new Set(groups.map(({ pythons }) => pythons))
   if (others.length === 0 && groups.length === new Set(all.map(({ arch }) => arch)).size) return first
   const texts = groups.map(({ pythons, isAll, ofArch }) => (isAll ? ofArch : `${ofArch} and (${pythons})`))
