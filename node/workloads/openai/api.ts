@@ -13,7 +13,6 @@ import { CreateSchema as NewTuning } from '../fine-tuning/create-request.ts'
 import { checkUpload } from '../fine-tuning/examples.ts'
 import type { FineTuning } from '../fine-tuning/fine-tuning.ts'
 import type { Asker } from '../serving/gateway/gateway.ts'
-import { jsonFault } from '../serving/gateway/json-fault.ts'
 import { MAX_PAGE, Pages } from './pages.ts'
 
 const MAX_JSON_BYTES = 1024 * 1024
@@ -99,10 +98,6 @@ async function jsonOf(request: Request): Promise<unknown> {
     return parseExactly(text)
   } catch (error) {
     if (error instanceof RoundedNumberError) throw new RefusedError(400, 'invalid_value', error.message)
-    throw new RefusedError(
-      400,
-      'invalid_json',
-      `the body is not valid JSON: ${jsonFault(text) ?? 'it cannot be parsed'}`
-    )
+    throw new RefusedError(400, 'invalid_json', `the body is not valid JSON: ${(error as Error).message}`)
   }
 }

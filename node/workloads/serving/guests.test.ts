@@ -189,13 +189,14 @@ test('answers of engines that count no tokens are estimated by their length, and
   t.like((await keys.list())[0], { tokens: { prompt: 2 * promptTokens, completion: 100 } })
 })
 
-test('a comma too many is named, and not the model that nobody could read', async (t) => {
+test('invalid JSON is refused with the position of the error, and not for a missing model', async (t) => {
   const { ask, begin } = await start(t, openAiEngine())
   await begin({ name: 'other' })
   const answer = await ask('{\n"model": "chat",\n"messages": [],\n}')
   t.is(answer.status, 400)
-  const { error } = (await answer.json()) as { error: { message: string } }
-  t.is(error.message, 'the body is not valid JSON: an extra comma at line 3, column 15')
+  const { error } = (await answer.json()) as { error: { code: string; message: string } }
+  t.is(error.code, 'invalid_json')
+  t.regex(error.message, /^the body is not valid JSON: .*line 4 column 1/)
 })
 
 test("after a recovery only the owner's key works, until she confirms", async (t) => {

@@ -2,7 +2,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Refusal } from '../../base/api-errors.ts'
 import { eachPart } from './each-part.ts'
-import { jsonFault } from './json-fault.ts'
 import { withMember } from './json-member.ts'
 import type { Question } from './meter.ts'
 
@@ -75,13 +74,15 @@ export function questionOf(req: IncomingMessage, body: Buffer): Question | undef
   }
 }
 
-/** What is wrong with a body that should be JSON. */
+/** The refusal for a body that should be JSON and cannot be parsed. */
 export function faultOf(req: IncomingMessage, body: Buffer): Refusal | undefined {
   if (body.length === 0 || !isJson(req, body)) return undefined
-  const fault = jsonFault(body.toString('utf8'))
-  return fault === undefined
-    ? undefined
-    : { status: 400, code: 'invalid_json', message: `the body is not valid JSON: ${fault}` }
+  try {
+    JSON.parse(body.toString('utf8'))
+    return undefined
+  } catch (error) {
+    return { status: 400, code: 'invalid_json', message: `the body is not valid JSON: ${(error as Error).message}` }
+  }
 }
 
 /** The text that engines read first. */
