@@ -10,6 +10,7 @@ import type { NodeStatus } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ANSWER_MS, configuredSocket } from '../../connection/connect.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
+import { liveLines } from '../../terminal/live-lines.ts'
 import { type Output, printJson, type Sink, warn } from '../../terminal/output.ts'
 import { trustedSettings } from '../../setup/confinement.ts'
 
@@ -105,20 +106,24 @@ async function withProgress(
   run: (check: (typeof CHECKS)[number]) => Promise<Report>
 ): Promise<Report[]> {
   if (quiet || !sink.isTerminal) return await Promise.all(CHECKS.map(run))
-  const { Listr } = await import('listr2')
-  const found = new Map<string, Report>()
-  const tasks = CHECKS.map((check) => ({
-    title: check.title,
-    task: async () => {
-      found.set(check.id, await run(check))
-    }
-  }))
-  await new Listr(tasks, {
-    concurrent: true,
-    rendererOptions: { clearOutput: true },
-    registerSignalListeners: false
-  }).run()
-  return CHECKS.flatMap(({ id }) => found.get(id) ?? [])
+  const running = new Set(CHECKS)
+  const live = liveLines(sink)
+  // One line, because a list taller than the terminal could not be erased.
+  const progress = (): string[] => [`  … checking: ${[...running].map(({ title }) => title).join(', ')}`]
+  live.show(progress)
+  try {
+    return await Promise.all(
+      CHECKS.map(async (check) => {
+        const report = await run(check)
+        running.delete(check)
+        live.show(progress)
+        return report
+      })
+    )
+  } finally {
+    live.show(() => [])
+    live.close()
+  }
 }
 
 function printReports({ colors, line }: Sink, reports: readonly Report[]): void {
