@@ -6,7 +6,8 @@
  */
 import { cpus, loadavg } from 'node:os'
 import { parseArgs } from 'node:util'
-import Table from 'cli-table3'
+import { table } from '../../node/app/format/table.ts'
+import { processOutput } from '../../node/app/terminal/output.ts'
 import type { Comparison } from './against.ts'
 import { type Entry, type Figure, reaches, takeFigures } from './bench.ts'
 import { StealTime } from './steal-time.ts'
@@ -39,24 +40,23 @@ function asJson(figures: Figure[]): string {
 }
 
 function asTable(figures: Figure[]): string {
-  const table = new Table({ head: ['metric', 'value', 'goal', '', 'runs'], style: { head: [], border: [] } })
-  for (const figure of figures) {
+  const rows = figures.map((figure) => {
     const { name, value, unit, goal, better, runs, reason } = figure
     const verdict = { true: 'met', false: 'not met', undefined: reason }[String(reaches(figure))] ?? ''
     const bound = goal === undefined ? '' : `${better === 'less' ? '≤' : '≥'} ${goal} ${unit}`
-    table.push([name, value === undefined ? '–' : `${round(value)} ${unit}`, bound, verdict, String(runs.length)])
-  }
-  return table.toString()
+    return [name, value === undefined ? '–' : `${round(value)} ${unit}`, bound, verdict, String(runs.length)]
+  })
+  const columns = ['metric', 'value', 'goal', '', 'runs'].map((head) => ({ head }))
+  return table(processOutput(false).out, columns, rows)
 }
 
 function comparisonTable(commit: string, comparisons: Record<string, Comparison>): string {
-  const head = ['metric', commit, 'checkout', 'ratio', 'range of the pairs']
-  const table = new Table({ head, style: { head: [], border: [] } })
-  for (const [name, { unit, ratio, ratios, ...sides }] of Object.entries(comparisons)) {
+  const rows = Object.entries(comparisons).map(([name, { unit, ratio, ratios, ...sides }]) => {
     const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`
-    table.push([name, `${round(sides.commit)} ${unit}`, `${round(sides.checkout)} ${unit}`, ratio.toFixed(2), range])
-  }
-  return table.toString()
+    return [name, `${round(sides.commit)} ${unit}`, `${round(sides.checkout)} ${unit}`, ratio.toFixed(2), range]
+  })
+  const columns = ['metric', commit, 'checkout', 'ratio', 'range of the pairs'].map((head) => ({ head }))
+  return table(processOutput(false).out, columns, rows)
 }
 
 /** The benches that measure these names, each with only those. Without names, all of the group. */

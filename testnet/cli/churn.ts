@@ -1,8 +1,8 @@
 /** `swarm-testnet churn`: plays a churn schedule with the nodes of a running testnet. */
 import { resolve } from 'node:path'
-import Table from 'cli-table3'
 import { type Command, InvalidArgumentError } from 'commander'
 import pc from 'picocolors'
+import { tableOf } from '../../node/app/format/table.ts'
 import { readTextFile, TextFileError } from '../../node/core/disk/text-file.ts'
 import { type ChurnReport, type DoneEvent, playSchedule } from '../local/churn.ts'
 import { TestnetError } from '../local/command.ts'
@@ -67,11 +67,15 @@ function formatEvent({ node, event, isNew, atMs, lateMs, error }: DoneEvent, don
 }
 
 function formatReport(report: ChurnReport): string {
-  const table = new Table({ head: ['event', 'asked', 'done', 'failed'], style: { head: [], border: [] } })
-  for (const [kind, { asked, done, failed }] of Object.entries(report.events)) table.push([kind, asked, done, failed])
+  const events = tableOf({ colors: pc }, Object.entries(report.events), [
+    { head: 'event', cell: ([kind]) => kind },
+    { head: 'asked', right: true, cell: ([, { asked }]) => asked },
+    { head: 'done', right: true, cell: ([, { done }]) => done },
+    { head: 'failed', right: true, cell: ([, { failed }]) => failed }
+  ])
   const { violations, failures, lines, newIdentities, lateMs, prepared, partial } = report
   return [
-    table.toString(),
+    events,
     `${prepared.stopped} nodes were stopped and ${prepared.started} started before the schedule began; ${newIdentities} returned with a new identity`,
     `events started ${(lateMs.mean / 1000).toFixed(2)} s late on average, ${(lateMs.max / 1000).toFixed(2)} s at most`,
     ...(partial ? [pc.yellow('stopped early: the schedule was not completed')] : []),

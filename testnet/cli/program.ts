@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import { resolve } from 'node:path'
-import Table from 'cli-table3'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import pc from 'picocolors'
+import { tableOf } from '../../node/app/format/table.ts'
 import { COMMANDS_FOLDER, TYPED } from '../../node/core/installation.ts'
 import { addChurn } from './churn.ts'
 import { NAT_MIXES, type NatMix } from '../local/homes-plan.ts'
@@ -227,21 +227,15 @@ async function printStatus(testnet: Testnet, options: Common): Promise<void> {
     )
     return
   }
-  const table = new Table({
-    head: ['node', 'role', 'address', 'peer', 'peers', 'leases'],
-    style: { head: [], border: [] }
-  })
-  for (const { node, status } of rows) {
-    table.push([
-      node.name,
-      node.role,
-      addressOf(testnet, node),
-      status?.peer.slice(-8) ?? state(testnet, node),
-      String(status?.connectedPeers ?? ''),
-      String(status?.provider.leases.length ?? '')
-    ])
-  }
-  console.log(table.toString())
+  const table = tableOf({ colors: pc }, rows, [
+    { head: 'node', cell: ({ node }) => node.name },
+    { head: 'role', cell: ({ node }) => node.role },
+    { head: 'address', cell: ({ node }) => addressOf(testnet, node) },
+    { head: 'peer', cell: ({ node, status }) => status?.peer.slice(-8) ?? state(testnet, node) },
+    { head: 'peers', right: true, cell: ({ status }) => status?.connectedPeers ?? '' },
+    { head: 'leases', right: true, cell: ({ status }) => status?.provider.leases.length ?? '' }
+  ])
+  console.log(table)
   const missing = rows.flatMap(({ node, status }) =>
     node.role === 'provider' && status !== undefined ? [status.provider.settings.runtimeMissing] : []
   )

@@ -4,8 +4,8 @@
  */
 import { existsSync, writeFileSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
-import Table from 'cli-table3'
 import { UsageError } from '../../../node/app/command/errors.ts'
+import { tableOf, wrapped } from '../../../node/app/format/table.ts'
 import type { Output } from '../../../node/app/terminal/output.ts'
 import { readTextFile } from '../../../node/core/disk/text-file.ts'
 import type { Resources, Row } from '../../sim/validate/check.ts'
@@ -51,7 +51,7 @@ export function validateRows(ids: string[], flags: ValidateFlags): Promise<void>
             undefined,
             2
           )
-        : tableOf(rows)
+        : resultTable(output.out, rows)
     )
     return rows.some(({ pass }) => pass === false) ? FOUND_EXIT_CODE : 0
   })
@@ -131,16 +131,14 @@ function mark(pass: Row['pass'], { colors }: Output['err']): string {
   return pass ? colors.green('✓') : colors.red('✗')
 }
 
-function tableOf(rows: readonly Row[]): string {
-  const table = new Table({
-    head: ['', 'what', 'published', 'ours', 'tolerance', ''],
-    colWidths: [5, 34, 34, 40, 20, 9],
-    wordWrap: true,
-    style: { head: [], border: [] }
-  })
-  for (const { id, what, published, ours, tolerance, pass, reason } of rows) {
-    const verdict = pass === 'skipped' ? 'skipped' : pass ? 'pass' : 'fail'
-    table.push([id, what, published, reason === '' ? ours : `${ours}\n${reason}`, tolerance, verdict])
-  }
-  return table.toString()
+/** Cells are sentences, so they are wrapped in a pipe too. */
+function resultTable(sink: Output['out'], rows: readonly Row[]): string {
+  return tableOf(sink, rows, [
+    { head: 'row', cell: ({ id }) => id },
+    { head: 'what', cell: ({ what }) => wrapped(what, 32) },
+    { head: 'published', cell: ({ published }) => wrapped(published, 32) },
+    { head: 'ours', cell: ({ ours, reason }) => `${wrapped(ours, 38)}\n${wrapped(reason, 38)}`.trim() },
+    { head: 'tolerance', cell: ({ tolerance }) => wrapped(tolerance, 18) },
+    { head: 'result', cell: ({ pass }) => (pass === 'skipped' ? 'skipped' : pass ? 'pass' : 'fail') }
+  ])
 }
