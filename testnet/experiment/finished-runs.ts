@@ -2,6 +2,7 @@
  * Keeps each finished run of an experiment in a file until all are done. So an interrupted experiment goes on where it was,
  * and its runs can be spread over several machines.
  */
+import { hash } from 'node:crypto'
 import { execFileSync } from 'node:child_process'
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,7 +10,7 @@ import { replaceFileSync } from '../../node/core/disk/replace-file.ts'
 import { CODE_FOLDER } from '../../node/core/installation.ts'
 import { EDITION } from '../sim/edition.ts'
 import { type Experiment, tasksOf } from './experiment.ts'
-import { canonical, codeOf, sha256 } from './manifest.ts'
+import { canonical, codeOf } from './manifest.ts'
 import type { RunOutcome } from './outcome.ts'
 
 const FORMAT = 'swarm-sim-run/1'
@@ -35,7 +36,7 @@ export class FinishedRuns {
     this.#keys = new Map(
       cells.map(({ cell, data }) => [
         cell.index,
-        sha256(canonical([code, EDITION, cell.file, data.map((file) => file.sha256)]))
+        hash('sha256', canonical([code, EDITION, cell.file, data.map((file) => file.sha256)]))
       ])
     )
   }
@@ -100,5 +101,5 @@ function codeKey(): string {
     cwd: CODE_FOLDER,
     maxBuffer: 1 << 28
   })
-  return `${commit} ${lockfileSha256} ${sha256(changes)}`
+  return `${commit} ${lockfileSha256} ${hash('sha256', changes)}`
 }

@@ -1,11 +1,12 @@
 /** Reads a `manifest.json`, so that its runs can be repeated. */
+import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { UsageError } from '../../node/app/command/errors.ts'
 import type { Cell } from './cells.ts'
 import type { DataFile } from './files.ts'
 import { copyPath, withCopies } from './inputs.ts'
-import { folderOf, type Manifest, MANIFEST_FORMAT, sha256 } from './manifest.ts'
+import { folderOf, type Manifest, MANIFEST_FORMAT } from './manifest.ts'
 import type { ReadScenario } from './read.ts'
 import { fieldPath } from './resolve.ts'
 import { ScenarioSchema } from './schema.ts'
@@ -52,6 +53,6 @@ export function changedData({ data, read }: ManifestFile): string[] {
   return data.flatMap(({ path, sha256: expected }) => {
     const file = resolve(read.folder, path)
     if (!existsSync(file)) return [`${file} does not exist`]
-    return sha256(readFileSync(file)) === expected ? [] : [`${file} has changed`]
+    return hash('sha256', readFileSync(file)) === expected ? [] : [`${file} has changed`]
   })
 }

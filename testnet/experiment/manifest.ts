@@ -1,5 +1,5 @@
 /** `manifest.json`: everything that is needed to repeat an experiment and to check that the results are the same. */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { cpus, totalmem } from 'node:os'
 import { join, relative, resolve } from 'node:path'
@@ -114,7 +114,7 @@ export function makeManifest(parts: ManifestParts): Manifest {
       cell: cell.index,
       parameters: cell.parameters,
       file: cell.file,
-      sha256: sha256(canonical(cell.file)),
+      sha256: hash('sha256', canonical(cell.file)),
       resolved: plainScenario(scenario)
     })),
     runs: outcomes.map((each) => ({
@@ -146,11 +146,6 @@ export function editionOf({ edition = 1 }: Pick<Manifest, 'edition'>): Edition {
   return edition
 }
 
-/** SHA-256 in hexadecimal. */
-export function sha256(content: string | Uint8Array): string {
-  return createHash('sha256').update(content).digest('hex')
-}
-
 /** JSON with sorted keys, so that equal values have equal hashes. */
 export function canonical(value: unknown): string {
   return JSON.stringify(value, (_, inner: unknown) =>
@@ -180,8 +175,13 @@ export function plainScenario(scenario: Scenario): unknown {
     if (value === null || typeof value !== 'object') return value
     if ('cdf' in value && 'mean' in value && 'name' in value) return { name: value.name, mean: value.mean }
     if ('format' in value && 'events' in value)
-      return { format: value.format, events: (value.events as unknown[]).length, sha256: sha256(canonical(value)) }
-    if (Array.isArray(value) && value.length > 64) return { length: value.length, sha256: sha256(canonical(value)) }
+      return {
+        format: value.format,
+        events: (value.events as unknown[]).length,
+        sha256: hash('sha256', canonical(value))
+      }
+    if (Array.isArray(value) && value.length > 64)
+      return { length: value.length, sha256: hash('sha256', canonical(value)) }
     return value
   }
   return JSON.parse(JSON.stringify(scenario, plain)) as unknown
@@ -206,6 +206,6 @@ let code: Manifest['code'] | undefined
  * written into the work tree later.
  */
 export function codeOf(): Manifest['code'] {
-  code ??= { ...sourceOf(), lockfileSha256: sha256(readFileSync(join(ROOT, 'package-lock.json'))) }
+  code ??= { ...sourceOf(), lockfileSha256: hash('sha256', readFileSync(join(ROOT, 'package-lock.json'))) }
   return code
 }

@@ -1,8 +1,9 @@
 /** Scenarios of every release so far give the traces that they gave then, and results their figures: both can be made again. */
+import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import test from 'ava'
 import { planExperiment, resultTexts, runExperiment } from './experiment.ts'
-import { editionOf, sha256 } from './manifest.ts'
+import { editionOf } from './manifest.ts'
 import { readManifest } from './manifest-file.ts'
 import { readScenario } from './read.ts'
 import { hashOf, SCENARIOS } from './trace-hashes.ts'
@@ -25,7 +26,7 @@ test('the files of a result from before the editions of figures are made again, 
   const experiment = { ...planExperiment(read, cells, manifest.seeds, 1), edition: editionOf(manifest) }
   const texts = resultTexts(experiment, await runExperiment(experiment))
   t.deepEqual(
-    manifest.results.map(({ file }) => sha256(texts[file] ?? '')),
+    manifest.results.map(({ file }) => hash('sha256', texts[file] ?? '')),
     manifest.results.map((each) => each.sha256)
   )
 })

@@ -1,7 +1,8 @@
 /** Writes the validation's results as a page, with what is needed to repeat them. */
+import { hash } from 'node:crypto'
 import { capitalised } from '../../node/app/format/text.ts'
 import type { Row } from '../sim/validate/check.ts'
-import { canonical, codeOf, type Manifest, machineOf, sha256 } from './manifest.ts'
+import { canonical, codeOf, type Manifest, machineOf } from './manifest.ts'
 
 export const VALIDATION_FORMAT = 'swarm-sim-validation/1'
 
@@ -53,7 +54,7 @@ export function makeValidationManifest(
     wallMs: rows.reduce((sum, { wallMs }) => sum + wallMs, 0),
     totals: { pass: count(true), fail: count(false), skipped: count('skipped') },
     missing: all.filter((id) => !rows.some((row) => row.id === id)),
-    rowsSha256: sha256(canonical(rows.map(({ wallMs: _, commit: __, ...row }) => row))),
+    rowsSha256: hash('sha256', canonical(rows.map(({ wallMs: _, commit: __, ...row }) => row))),
     rows: [...rows]
   }
 }

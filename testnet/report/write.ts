@@ -1,9 +1,10 @@
 /** Writes the result files of an experiment into its folder. */
+import { hash } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { type Experiment, type ExperimentResult, resultTexts } from '../experiment/experiment.ts'
 import { copyInputs, inputsOf } from '../experiment/inputs.ts'
-import { makeManifest, type ResultFile, sha256 } from '../experiment/manifest.ts'
+import { makeManifest, type ResultFile } from '../experiment/manifest.ts'
 import { moveEarlierResults } from '../experiment/out-folder.ts'
 import { captionsIn, figuresIn } from './figures.ts'
 import { figuresTex, tableTex } from './latex.ts'
@@ -64,5 +65,5 @@ export async function writeExperiment(
 
 function written(folder: string, file: string, text: string): ResultFile {
   writeFileSync(join(folder, basename(file)), text)
-  return { file, bytes: Buffer.byteLength(text), sha256: sha256(text) }
+  return { file, bytes: Buffer.byteLength(text), sha256: hash('sha256', text) }
 }

@@ -1,6 +1,6 @@
 /** For tests: a mirror of Debian on loopback, with small packages that are made on the spot. */
 import { execFileSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { type RawEntry, rawTar } from '../archive/_tar.ts'
 import { listen, sendFile } from '../web/_server.ts'
@@ -75,7 +75,14 @@ function suiteFiles(packages: readonly MiniPackage[], suite: MiniPackage['suite'
     const path = `${pool}/main/${name[0]}/${name}/${name}_${version.replace(/^\d+:/, '')}_${RELEASE.debianArch}.deb`
     const deb = debOf(one)
     files.set(path, deb)
-    const all = { Package: name, Version: version, ...fields, Filename: path, Size: deb.length, SHA256: digestOf(deb) }
+    const all = {
+      Package: name,
+      Version: version,
+      ...fields,
+      Filename: path,
+      Size: deb.length,
+      SHA256: hash('sha256', deb)
+    }
     return Object.entries(all).map(([field, value]) => `${field}: ${value}\n`)
   })
   const text = rows.map((lines) => lines.join('')).join('\n')
@@ -83,8 +90,8 @@ function suiteFiles(packages: readonly MiniPackage[], suite: MiniPackage['suite'
   const index = isXz ? execFileSync('xz', { input: text }) : gzipSync(text)
   const dist = `dists/${RELEASE.suite}${suite === undefined ? '' : `-${suite}`}`
   const folder = `main/binary-${RELEASE.debianArch}`
-  files.set(`${dist}/${folder}/by-hash/SHA256/${digestOf(index)}`, index)
-  const digests = `SHA256:\n ${digestOf(index)} ${index.length} ${folder}/Packages.${isXz ? 'xz' : 'gz'}\n`
+  files.set(`${dist}/${folder}/by-hash/SHA256/${hash('sha256', index)}`, index)
+  const digests = `SHA256:\n ${hash('sha256', index)} ${index.length} ${folder}/Packages.${isXz ? 'xz' : 'gz'}\n`
   files.set(`${dist}/Release`, Buffer.from(`Suite: oldstable\nAcquire-By-Hash: yes\n${digests}`))
   return files
 }
@@ -106,8 +113,4 @@ export function debOf({ files = [], script = '' }: Pick<MiniPackage, 'files' | '
     ])
   })
   return Buffer.concat([Buffer.from('!<arch>\n'), ...parts])
-}
-
-function digestOf(bytes: Buffer): string {
-  return createHash('sha256').update(bytes).digest('hex')
 }

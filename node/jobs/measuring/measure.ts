@@ -2,7 +2,7 @@
  * Measures the units of a provider: all of them multiply matrices at the same time, so that one GPU cannot pass for two. This
  * node takes the time itself and computes a random row again, since a provider can lie about both.
  */
-import { createHash, randomInt } from 'node:crypto'
+import { hash, randomInt } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import type { Duplex } from 'node:stream'
 import { setImmediate as pause } from 'node:timers/promises'
@@ -72,7 +72,7 @@ function isRight(
   const [hashes, given] = [answer?.['hashes'], answer?.['row']].map((text) => Buffer.from(String(text), 'base64'))
   if (hashes === undefined || given === undefined || !given.equals(expected)) return false
   const own = hashes.subarray(row * HASH_BYTES, (row + 1) * HASH_BYTES)
-  return sha256(hashes).toString('hex') === digest && sha256(given).subarray(0, HASH_BYTES).equals(own)
+  return hash('sha256', hashes) === digest && hash('sha256', given, 'buffer').subarray(0, HASH_BYTES).equals(own)
 }
 
 /** The same entries as in `units.py`. */
@@ -96,8 +96,4 @@ function productRow(left: number, right: Uint8Array, size: number, row: number):
       sums[column] = (sums[column] as number) + factor * (right[k * size + column] as number)
   }
   return Buffer.from(sums.map((sum) => sum % PRIME))
-}
-
-function sha256(data: Uint8Array): Buffer {
-  return createHash('sha256').update(data).digest()
 }

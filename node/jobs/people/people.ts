@@ -3,7 +3,7 @@
  * have several machines, and whatever is said of a person goes for all of them.
  */
 import type * as z from 'zod'
-import { createHash, randomBytes } from 'node:crypto'
+import { hash, randomBytes } from 'node:crypto'
 import { ATTESTED } from '../../../protocol/contacts.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
@@ -139,20 +139,20 @@ export class People {
     this.checkNotReserved(name)
     const known = this.#find(name)?.name ?? name
     const key = randomBytes(KEY_BYTES)
-    const made = { name: known, digest: digestOf(key), createdAt: this.#options.now(), expiresAt }
+    const made = { name: known, digest: hash('sha256', key), createdAt: this.#options.now(), expiresAt }
     this.#save({ ...this.#stored, invitations: [...invitations, made] })
     return key.toString('base64url')
   }
 
   /** Whether the key is that of an invitation that no machine has used yet. */
   isUnused(key: string): boolean {
-    const digest = digestOf(Buffer.from(key, 'base64url'))
+    const digest = hash('sha256', Buffer.from(key, 'base64url'))
     return this.#invitations().some((each) => each.digest === digest && each.usedBy === undefined)
   }
 
   /** Lets a machine in that comes with the key of an invitation. Returns whose it is, or undefined if the key is not valid. */
   admit(key: string, machine: Machine): Friend | undefined {
-    const digest = digestOf(Buffer.from(key, 'base64url'))
+    const digest = hash('sha256', Buffer.from(key, 'base64url'))
     const invitation = this.#invitations().find((each) => each.digest === digest)
     if (invitation === undefined || (invitation.usedBy ?? machine.peer) !== machine.peer) return undefined
     if (this.#banOf(machine.peer) !== undefined || this.#banOf(invitation.name) !== undefined) return undefined
@@ -310,10 +310,6 @@ export class People {
     this.#stored = stored
     onChange()
   }
-}
-
-function digestOf(key: Buffer): string {
-  return createHash('sha256').update(key).digest('hex')
 }
 
 /** People do not remember how they wrote a name. */

@@ -3,6 +3,7 @@
  * it got for it. The owner answers with her friends and bans, and prompts a check-in when they change. The connection proves
  * each side's peer id.
  */
+import { hash } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -10,7 +11,6 @@ import { type Roster, RosterSchema } from '../../core/config/membership.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { EvidenceSchema } from '../attestation/evidence/schema.ts'
 import { oneLine, readOneLine } from '../people/one-line.ts'
-import { digestOf } from './token.ts'
 
 /** In place of the key of an invitation. Versions without tokens refuse them. */
 export const CHECK_IN = 'token-check-in'
@@ -65,7 +65,7 @@ export const AnswerSchema = z.union([
 export type Answer = z.infer<typeof AnswerSchema>
 
 export function rosterDigest({ name, own, friends, banned }: Roster): string {
-  return digestOf(JSON.stringify([name, own, friends, banned]))
+  return hash('sha256', JSON.stringify([name, own, friends, banned]))
 }
 
 /** Sends one line, and reads one. */

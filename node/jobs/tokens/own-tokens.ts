@@ -1,13 +1,13 @@
 /** The join tokens that this node has created, the machines of each, and those whose token was revoked. */
 import type * as z from 'zod'
-import { randomBytes } from 'node:crypto'
+import { hash, randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import { KEY_BYTES } from '../people/friend-text.ts'
 import { readLists, saveLists } from '../people/lists-file.ts'
 import type { Machine } from '../people/people.ts'
-import { digestOf, idOf } from './token.ts'
+import { idOf } from './token.ts'
 import type { TokenMachineSchema, TokenSchema } from './schema.ts'
 
 /** The file is read and written as a whole. */
@@ -73,7 +73,7 @@ export class OwnTokens {
         `this node has ${MAX_TOKENS} join tokens; revoke one first: swarm token revoke ID`
       )
     const key = randomBytes(KEY_BYTES).toString('base64url')
-    this.#save([...this.#tokens, { id: idOf(key), ...terms, machines: [], digest: digestOf(key) }])
+    this.#save([...this.#tokens, { id: idOf(key), ...terms, machines: [], digest: hash('sha256', key) }])
     return key
   }
 

@@ -1,4 +1,5 @@
 /** The owner's side of join tokens: creates and revokes them, admits machines, and forgets those that are gone. */
+import { hash } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
@@ -29,7 +30,7 @@ import {
 } from './check-in.ts'
 import type { OwnerLink } from './owner-link.ts'
 import type { OwnTokens, TokenView } from './own-tokens.ts'
-import { digestOf, idOf, JoinTokenError, writeToken } from './token.ts'
+import { idOf, JoinTokenError, writeToken } from './token.ts'
 
 /** Missed check-ins are counted, not timed, so that none is missed while this machine sleeps. */
 const GONE_AFTER = 6
@@ -201,7 +202,7 @@ export class TokenNode {
     const token = own.find(id)
     if (token === undefined) return final(`the join token was revoked; ${NEW_TOKEN}`)
     const hasPass = pass !== '' && verify(p2p.self, passBytes(id, peer), Buffer.from(pass, 'base64url'))
-    if (!hasPass && digestOf(key) !== token.digest)
+    if (!hasPass && hash('sha256', key) !== token.digest)
       return final('this node joined with another identity key; start it with the join token again')
     if (people.banned.includes(peer)) {
       own.drop([peer])

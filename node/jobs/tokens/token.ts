@@ -1,5 +1,5 @@
 /** The text of a join token. It is encoded like a friend's invitation, but its addresses are bootstrap addresses. */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Membership } from '../../core/config/membership.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
@@ -14,13 +14,9 @@ export class JoinTokenError extends SwarmError {
   }
 }
 
-export function digestOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
-}
-
 /** The public name of the token with this key. */
 export function idOf(key: string): string {
-  return `token-${digestOf(key).slice(0, 8)}`
+  return `token-${hash('sha256', key).slice(0, 8)}`
 }
 
 export function writeToken(token: FriendInvitation): string {

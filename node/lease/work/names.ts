@@ -2,7 +2,7 @@
  * Computes the names and addresses of a lease's network. They are never taken from the wire (see protocol/README.md,
  * section 7).
  */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import type { MemberAddresses } from '../../network/wireguard/mesh.ts'
@@ -12,12 +12,12 @@ import type { MemberAddresses } from '../../network/wireguard/mesh.ts'
  * job, attempt).
  */
 export function jobName(self: PeerId, job: JobId, attempt: number): JobName {
-  return sha256(`${self}/${job}/${attempt}`).subarray(0, 5).toString('hex')
+  return hash('sha256', `${self}/${job}/${attempt}`, 'buffer').subarray(0, 5).toString('hex')
 }
 
 /** The owner's name for `createPrivileged`: 8 hex digits of a hash of the node's id. */
 export function ownerName(self: PeerId): string {
-  return sha256(self).subarray(0, 4).toString('hex')
+  return hash('sha256', self, 'buffer').subarray(0, 4).toString('hex')
 }
 
 /**
@@ -25,8 +25,8 @@ export function ownerName(self: PeerId): string {
  * peer.
  */
 export function memberAddresses(job: JobId, peer: PeerId, index: number): MemberAddresses {
-  const net = sha256(`swarm/net/v1|${job}`).subarray(0, 5)
-  const host = sha256(`swarm/addr/v1|${job}|${peer}`).subarray(0, 8)
+  const net = hash('sha256', `swarm/net/v1|${job}`, 'buffer').subarray(0, 5)
+  const host = hash('sha256', `swarm/addr/v1|${job}|${peer}`, 'buffer').subarray(0, 8)
   const ipv6 = Buffer.concat([Buffer.of(0xfd), net, Buffer.of(0, 0), host]).toString('hex')
   return { ipv4: `100.64.${index >> 8}.${index & 255}`, ipv6: ipv6.replaceAll(/.{4}(?=.)/g, '$&:') }
 }
@@ -52,10 +52,6 @@ const PROVIDER_HOST_NAME = /^(?!localhost$|ip6-|rank[0-9]|swarm-)[a-z0-9]([a-z0-
 
 /** The IPv6 prefix of a job's mesh. No tunnel may have its endpoint there. */
 export function overlayPrefix(job: JobId): string {
-  const net = sha256(`swarm/net/v1|${job}`).subarray(0, 5).toString('hex')
+  const net = hash('sha256', `swarm/net/v1|${job}`, 'buffer').subarray(0, 5).toString('hex')
   return `fd${net.slice(0, 2)}:${net.slice(2, 6)}:${net.slice(6)}::/48`
-}
-
-function sha256(text: string): Buffer {
-  return createHash('sha256').update(text).digest()
 }

@@ -1,5 +1,5 @@
 /** Finds the peers closest to a key in the DHT, and estimates how many nodes the network has. */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import type { PeerId as Libp2pPeerId } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -38,16 +38,14 @@ const MAX_CACHED = 512
  */
 const SMALL_NETWORK = 32
 
-const sha256 = (data: Uint8Array | string): Buffer => createHash('sha256').update(data).digest()
-
 /** A peer's Kademlia ID: the SHA-256 of its multihash, as in kad-dht. */
 function kadIdOf(peer: PeerId): Buffer {
-  return sha256(peerIdFromString(peer).toMultihash().bytes)
+  return hash('sha256', peerIdFromString(peer).toMultihash().bytes, 'buffer')
 }
 
 /** Sorts peers by XOR distance to a key. kad-dht never returns the local node, so callers add it. */
 export function sortByDistance(key: string, peers: Iterable<PeerId>): PeerId[] {
-  const target = sha256(key)
+  const target = hash('sha256', key, 'buffer')
   return [...new Set(peers)]
     .map((peer) => ({ peer, distance: kadIdOf(peer).map((byte, i) => byte ^ (target[i] as number)) }))
     .sort((a, b) => Buffer.compare(a.distance, b.distance))
@@ -67,7 +65,7 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
   const cache = new RecentMap<string, { at: number; found: Closest }>(MAX_CACHED)
   let tableCompleteUntil = -Infinity
   const table = (key: string, count: number): PeerId[] =>
-    sortByDistance(key, [self, ...dht.routingTable.closestPeers(sha256(key), { count }).map(String)])
+    sortByDistance(key, [self, ...dht.routingTable.closestPeers(hash('sha256', key, 'buffer'), { count }).map(String)])
   const local = (key: string): PeerId[] => table(key, MAX_CLOSEST).slice(0, MAX_CLOSEST)
 
   const walk = async (key: string, signal: AbortSignal): Promise<Closest> => {

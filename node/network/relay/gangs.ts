@@ -1,5 +1,5 @@
 /** Authorizes use of the tunnel relay. Only a job's members (its gang), as listed in the signed Commit, may use it. */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { bodyDigest, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import { GRACE_MS, MAX_GRACE_MS, MAX_SKEW_MS } from '../../../protocol/limits.ts'
 import type { Commit, PeerId, Signed } from '../../../protocol/messages/messages.ts'
@@ -39,7 +39,7 @@ export class Gangs {
 
   /** Verifies a Commit, or returns the cached result. Throws `Refusal`. */
   of(envelope: Uint8Array, from: PeerId): Gang {
-    const key = createHash('sha256').update(envelope).digest('hex')
+    const key = hash('sha256', envelope)
     const gang = this.#gangs.get(key) ?? this.#check(envelope, from)
     if (gang.endsAtMonoMs < performance.now()) throw new Refusal('the job is over')
     this.#gangs.set(key, gang)
@@ -56,8 +56,13 @@ export class Gangs {
     const { termMs, phaseTimeoutMs, graceMs } = commit.body.terms
     // Ranks save together after the term, so they need their tunnels for the grace period too.
     const lifetimeMs = phaseTimeoutMs + termMs + Math.min(graceMs || GRACE_MS, MAX_GRACE_MS)
+    const digest = bodyDigest(
+      commit,
+      (data) => hash('sha256', data, 'buffer'),
+      () => new Uint8Array()
+    )
     return {
-      digest: Buffer.from(bodyDigest(commit, sha256, () => new Uint8Array())).toString('hex'),
+      digest: Buffer.from(digest).toString('hex'),
       requester: commit.from,
       members: new Set(commit.body.members.map(({ peer }) => peer)),
       endsAtMonoMs: performance.now() + commit.issuedAt - Date.now() + lifetimeMs + MAX_SKEW_MS
@@ -71,8 +76,4 @@ function isGranted({ from, body: { members, job, attempt } }: Signed<Commit>): b
     ({ peer, grant }) =>
       grant.from === peer && grant.body.requester === from && grant.body.job === job && grant.body.attempt === attempt
   )
-}
-
-function sha256(data: Uint8Array): Uint8Array {
-  return createHash('sha256').update(data).digest()
 }

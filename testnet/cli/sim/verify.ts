@@ -1,10 +1,11 @@
 /** `sim verify manifest.json`: repeats the runs and compares every hash. */
+import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { UsageError } from '../../../node/app/command/errors.ts'
 import type { Output } from '../../../node/app/terminal/output.ts'
 import { type Experiment, planExperiment, resultTexts, runExperiment } from '../../experiment/experiment.ts'
-import { editionOf, sha256 } from '../../experiment/manifest.ts'
+import { editionOf } from '../../experiment/manifest.ts'
 import { changedData, type ManifestFile, readManifest } from '../../experiment/manifest-file.ts'
 import { Progress } from '../../experiment/progress.ts'
 import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
@@ -49,7 +50,7 @@ function filesBeside({ manifest, folder }: ManifestFile): Verified[] {
   return manifest.results.flatMap(({ file, sha256: expected }) => {
     const path = join(folder, file)
     if (!existsSync(path)) return []
-    const found = sha256(readFileSync(path))
+    const found = hash('sha256', readFileSync(path))
     return [{ what: `${file} as it is here`, expected, found, isSame: found === expected }]
   })
 }
@@ -75,7 +76,7 @@ async function repeatRuns({ manifest }: ManifestFile, experiment: Experiment, { 
   if (!isWhole) return rows
   const formats = [false, true].map((asReleased) => resultTexts(experiment, finished, asReleased))
   const results = manifest.results.map(({ file, sha256: expected }) => {
-    const hashes = formats.map((texts) => sha256(texts[file] ?? ''))
+    const hashes = formats.map((texts) => hash('sha256', texts[file] ?? ''))
     const found = hashes.find((hash) => hash === expected) ?? hashes[0] ?? ''
     return { what: `${file} made again`, expected, found, isSame: found === expected }
   })

@@ -1,5 +1,5 @@
 /** Predicts what firmware and systemd's stub measure when they boot a unified kernel image. */
-import { createHash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
 import { AttestationError } from './errors.ts'
 import type { Measurements } from './schema.ts'
 
@@ -37,10 +37,14 @@ export function measurementsOf(image: Buffer): Measurements {
     const name = unknown.name.replace(/[^!-~]/g, '?')
     throw new AttestationError(`Swarm cannot predict how the section ${name} is measured; build the image without it`)
   }
-  const firmware = [sha256('Calling EFI Application from Boot Option'), sha256(Buffer.alloc(4)), digest]
+  const firmware = [
+    hash('sha256', 'Calling EFI Application from Boot Option', 'buffer'),
+    hash('sha256', Buffer.alloc(4), 'buffer'),
+    digest
+  ]
   const stub = MEASURED.flatMap((name) => {
     const content = contentOf(sections, name)
-    return content ? [sha256(`${name}\0`), sha256(content)] : []
+    return content ? [hash('sha256', `${name}\0`, 'buffer'), hash('sha256', content, 'buffer')] : []
   })
   // Up to version 257, the stub has the firmware load the kernel, which measures it too.
   return { pcr4: [extended([...firmware, parseExecutable(kernel).digest]), extended(firmware)], pcr11: extended(stub) }
@@ -71,7 +75,7 @@ function parseExecutable(file: Buffer): Executable {
     return { name, start, size: entry.readUInt32LE(8), raw: slice(file, start, entry.readUInt32LE(16)) }
   })
 
-  const hash = createHash('sha256')
+  const imageHash = createHash('sha256')
     .update(headers.subarray(0, optionalAt + Field.checksum))
     .update(headers.subarray(optionalAt + Field.checksum + 4, optionalAt + Field.certificates))
     .update(headers.subarray(optionalAt + Field.end))
@@ -79,11 +83,11 @@ function parseExecutable(file: Buffer): Executable {
   for (const { raw } of sections.toSorted((a, b) => a.start - b.start)) {
     hashedBytes += raw.length
     if (hashedBytes > file.length) throw notAnImage('its sections overlap')
-    hash.update(raw)
+    imageHash.update(raw)
   }
   const signatureBytes = optional.readUInt32LE(Field.certificates + 4)
-  hash.update(slice(file, hashedBytes, file.length - hashedBytes - signatureBytes))
-  return { sections, digest: hash.digest() }
+  imageHash.update(slice(file, hashedBytes, file.length - hashedBytes - signatureBytes))
+  return { sections, digest: imageHash.digest() }
 }
 
 function slice(bytes: Buffer, start: number, length: number): Buffer {
@@ -93,11 +97,9 @@ function slice(bytes: Buffer, start: number, length: number): Buffer {
 
 /** The value of a register that starts at zero and is extended with these digests. */
 function extended(digests: Buffer[]): string {
-  return digests.reduce((value, digest) => sha256(Buffer.concat([value, digest])), Buffer.alloc(32)).toString('hex')
-}
-
-function sha256(data: Buffer | string): Buffer {
-  return createHash('sha256').update(data).digest()
+  return digests
+    .reduce((value, digest) => hash('sha256', Buffer.concat([value, digest]), 'buffer'), Buffer.alloc(32))
+    .toString('hex')
 }
 
 function notAnImage(reason: string): AttestationError {
