@@ -2,6 +2,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { someNames } from '../../core/text/some-names.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 import type { ImageSpec } from '../../machine/privileged/verbs.ts'
 import { Inside } from '../sandbox/spec.ts'
 import { namesInLayer, readFromLayers, realPathIn, statIn } from './layer-files.ts'
@@ -111,10 +112,6 @@ function refersTo(layers: readonly string[], workdir: string, word: string): boo
     const paths = [part, module, `${module}.py`].map((name) => posix.resolve(workdir, name))
     return paths.some((path) => path.startsWith(`${workdir}/`) && statIn(layers, path) !== undefined)
   })
-}
-
-function isWithin(path: string, folder: string): boolean {
-  return `${path}/`.startsWith(`${folder}/`)
 }
 
 /** An overlay refuses layers of which one contains the other. */

@@ -7,12 +7,13 @@ import { join } from 'node:path'
 import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { CONFIG_KEYS } from '../../../core/config/index.ts'
 import { versionLine } from '../../../core/installation.ts'
+import { lastLines } from '../../../lease/runtime/tail.ts'
 import { Service } from '../../service/manager.ts'
 import type { CheckContext } from '../check.ts'
 import type { Report } from '../doctor.ts'
 import { distribution, type GpuReport } from '../gpu.ts'
 import { causesIn } from './causes.ts'
-import { lastLines, recentEvents } from './events.ts'
+import { recentEvents, TAIL_BYTES } from './events.ts'
 import { machineText } from './machine-text.ts'
 
 /** Checks whose findings describe hardware and installed software. Those of the others are about a person's node. */
@@ -43,7 +44,7 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
   // The title says which GPU was tested.
   const titled = (check: Report): object => ({ title: check.title, ...shown(check) })
   const log = [
-    ...(await lastLines(join(config.dataDir, 'node.log'))).slice(-LOG_LINES),
+    ...(await lastLines(join(config.dataDir, 'node.log'), LOG_LINES, TAIL_BYTES)),
     ...(await new Service(config.dataDir).journal(LOG_LINES))
   ]
   const network = status?.network ?? config.network

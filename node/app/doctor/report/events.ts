@@ -1,14 +1,15 @@
 /** The recent events of a node, with only those fields that cannot tell whose node it is or what it ran. */
-import { open } from 'node:fs/promises'
 import { RefusalCode } from '../../../../protocol/messages/market.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import { LeasePhase } from '../../../../protocol/provider/lease-phases.ts'
 import { fieldsIn, textIn } from '../../../core/text/json.ts'
 import { JobPhase } from '../../../jobs/job.ts'
+import { lastLines } from '../../../lease/runtime/tail.ts'
 import { causesIn } from './causes.ts'
 
 const MAX_EVENTS = 300
-const TAIL_BYTES = 512 * 1024
+/** How much of the end of a log is read. */
+export const TAIL_BYTES = 512 * 1024
 
 /** The source chooses the name of an event, such as `job:ended`. */
 const EVENT_NAME = /^[a-z-]+:[a-z-]+$/
@@ -19,22 +20,11 @@ const WORD_FIELDS = ['cause', 'code', 'phase']
 const WORDS = new Set<unknown>([EndCause, RefusalCode, JobPhase, LeasePhase].flatMap((words) => Object.values(words)))
 const MESSAGE_FIELDS = ['reason', 'detail', 'message', 'problem', 'error']
 
-/** The last lines of a log, or none if it cannot be read. The first one may be incomplete. */
-export async function lastLines(file: string): Promise<string[]> {
-  try {
-    await using handle = await open(file, 'r')
-    const from = Math.max(0, (await handle.stat()).size - TAIL_BYTES)
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(TAIL_BYTES), 0, TAIL_BYTES, from)
-    return buffer.toString('utf8', 0, bytesRead).trimEnd().split('\n')
-  } catch {
-    return []
-  }
-}
-
 /** Jobs and peers get numbers instead of their ids. This node is peer 0. */
 export async function recentEvents(file: string): Promise<Array<Record<string, unknown>>> {
-  const lines = [...(await lastLines(`${file}.1`)), ...(await lastLines(file))]
-  const events = lines
+  const rotated = await lastLines(`${file}.1`, Infinity, TAIL_BYTES)
+  const current = await lastLines(file, Infinity, TAIL_BYTES)
+  const events = [...rotated, ...current]
     .map((line) => fieldsIn(line) ?? {})
     .filter(({ event, code }) => EVENT_NAME.test(textIn(event)) && (code !== undefined || !ROUTINE.test(textIn(event))))
     .slice(-MAX_EVENTS)

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { glob, realpath, stat } from 'node:fs/promises'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { CredentialFilter } from '../../../files/archive/credential-files.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 export const PATTERN = /[*?[{]/
 /** `{train,test}.csv` and `data/{a,b}/*` name files or folders, unlike `*.{jpg,png}`. */
@@ -90,8 +91,4 @@ async function expand(pattern: string, from: string): Promise<Expansion> {
     }
   }
   return { found, behindLinks }
-}
-
-function isWithin(path: string, place: string): boolean {
-  return `${path}/`.startsWith(`${place}/`)
 }
