@@ -16,10 +16,20 @@ const BOUNDS = [
   '2.1',
   '1!1.0'
 ]
-const VERSIONS = [...BOUNDS, '2.0+cpu', '2.0+cu126', '2.10.0', '3']
+const VERSIONS = [
+  ...BOUNDS,
+  '2.0+cpu',
+  '2.0+cu126',
+  '2.0rc1+cpu',
+  '2.0.post1+cpu',
+  '2.0.1.dev20260101+cu126',
+  '2.10.0',
+  '3'
+]
 const SPECIFIERS = [
   ...['==', '!=', '<', '<=', '>', '>=', '~='].flatMap((operator) => BOUNDS.map((bound) => operator + bound)),
-  ...['==2.0+cpu', '!=2.0+cpu', '==2.*', '!=2.0.*', '>=1.9, <2.1', '']
+  ...['==2.0+cpu', '!=2.0+cpu', '==2.*', '!=2.0.*', '>=1.9, <2.1', ''],
+  ...['==2.0RC1', '==2.0-rc.1', '>=2.0-alpha.1', '==v2.0', '==2.0-1', '== 2.0', '===2.0', '===2.0+cpu']
 ]
 
 const PACKAGING = `import json, sys
@@ -39,6 +49,10 @@ test('ranges that only older releases of pip accept keep their meaning', (t) => 
   t.true(satisfies('3.11.2', '>=3.6.*'))
   t.false(satisfies('3.11.2', '>=3.12.*'))
   t.true(satisfies('3.11.2', 'any'))
+})
+
+test('a range that Poetry derives from a local version accepts that version', (t) => {
+  t.true(satisfies('2.1.0+cpu', '>=2.1.0+cpu,<3'))
 })
 
 test('a version that is not valid is only in an empty range', (t) => {

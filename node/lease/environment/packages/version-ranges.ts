@@ -1,5 +1,5 @@
 /** Compares versions with the ranges that requirements name, as PEP 440 defines it. */
-import { explain, gt, lt, satisfies as isWithin, validRange } from '@renovatebot/pep440'
+import { explain, gt, lt, satisfies as librarySatisfies, validRange } from '@renovatebot/pep440'
 
 /** pip accepted `>=3.6.*` for years, and projects still have it. */
 const OPEN_PREFIX = /^([<>]=?.*)\.\*$/
@@ -17,9 +17,11 @@ export function satisfies(version: string, specifier: string): boolean {
 
 /** The library takes `<` and `>` to exclude all versions with the numbers of their bound, so `2.0` would not be `>2.0rc1`. */
 function meets(version: string, clause: string): boolean {
-  const [have, bound] = [explain(version), /^[<>][^=]/.test(clause) ? explain(clause.slice(1).trim()) : null]
+  const have = explain(version)
   if (have === null) return false
-  if (bound === null || bound.public === bound.base_version) return isWithin(version, clause, { prereleases: true })
+  const bound = /^[<>][^=]/.test(clause) ? explain(clause.slice(1).trim()) : null
+  if (bound === null || bound.public === bound.base_version)
+    return librarySatisfies(version, clause, { prereleases: true })
   return (clause.startsWith('<') ? lt : gt)(have.public, bound.public)
 }
 

@@ -109,9 +109,7 @@ export function declaredOf(
 export function refuseStale(packages: readonly LockedPackage[], needs: readonly Need[], renew: string): void {
   for (const { name, marker, accepts = '' } of needs) {
     if (marker !== undefined && !PLATFORMS.every((platform) => holds(marker, platform))) continue
-    // `satisfies` sees only numbers, and 2.0.post1 is above 2.0.
-    const fits = ({ version, from }: LockedPackage): boolean =>
-      from !== undefined || /[^\d.]/.test(version) || /[a-z]/i.test(accepts) || satisfies(version, accepts)
+    const fits = ({ version, from }: LockedPackage): boolean => from !== undefined || satisfies(version, accepts)
     if (!packages.some((each) => normalName(each.name) === normalName(name) && fits(each)))
       throw new Error(`it lacks ${name}${accepts.trim()}, which pyproject.toml asks for. Run \`${renew}\``)
   }

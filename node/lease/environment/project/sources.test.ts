@@ -335,6 +335,8 @@ test('a lock that lacks what pyproject.toml asks for is refused', async (t) => {
     const find = async (needs: string) =>
       await findProject(projectFolder(t, { [name]: lock, 'pyproject.toml': project(needs), 'a.py': 'import lab' }), RUN)
     await t.throwsAsync(find('"lab>=2"'), { message: /it lacks lab>=2, .* Run `(uv|poetry) lock`/ })
+    await t.throwsAsync(find('"lab>=2rc1"'), { message: /it lacks lab>=2rc1, / })
+    await t.notThrowsAsync(find('"lab>1rc1"'))
     await t.throwsAsync(find('"lab", "rich"'), { message: /it lacks rich, / })
     await t.notThrowsAsync(find(`"Lab (>=1,<2)", "pywin32; os_name == 'nt'"`))
   }
