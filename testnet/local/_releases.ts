@@ -1,6 +1,6 @@
 /** The code of earlier releases, from the repository's history. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -28,5 +28,15 @@ export function unpackRelease(t: ExecutionContext, release: Release): string {
   const input = execFileSync('git', ['-C', REPOSITORY, 'archive', RELEASES[release], ...parts], { maxBuffer: 2 ** 28 })
   execFileSync('tar', ['-x', '-C', dir], { input })
   symlinkSync(join(REPOSITORY, 'node_modules'), join(dir, 'node_modules'))
+  if (release < '0.3.0') addTableStub(dir)
   return join(dir, release < '0.3.0' ? 'node/cli/main.ts' : 'node/app/cli/main.ts')
+}
+
+/** The first releases import cli-table3, which this version does not install. No test reads their tables. */
+function addTableStub(dir: string): void {
+  // Below `node/`, so that a node of 0.2.0 also has it in its copy of the code.
+  const folder = join(dir, 'node', 'node_modules', 'cli-table3')
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'module', exports: './index.js' }))
+  writeFileSync(join(folder, 'index.js'), 'export default Array\n')
 }
