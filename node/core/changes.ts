@@ -15,14 +15,14 @@ export class Changes {
     this.#next = Promise.withResolvers()
   }
 
-  /** Reads a value now and after each change. Resolves with the first that is news, or with any once the signal aborts. */
-  async until<V>(read: () => Promise<V>, isNews: (value: V) => boolean, signal: AbortSignal): Promise<V> {
+  /** Reads a value now and after each change. Resolves once `hasChanged` accepts it, or the signal aborts. */
+  async until<V>(read: () => Promise<V>, hasChanged: (value: V) => boolean, signal: AbortSignal): Promise<V> {
     const aborted = Promise.withResolvers<void>()
     using _ = addAbortListener(signal, () => aborted.resolve())
     for (;;) {
       const changed = this.next
       const value = await read()
-      if (isNews(value) || signal.aborted) return value
+      if (hasChanged(value) || signal.aborted) return value
       await Promise.race([changed, aborted.promise])
     }
   }

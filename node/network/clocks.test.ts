@@ -27,7 +27,7 @@ test('one liar convinces nobody: alone it leaves open whose clock is off, and am
   t.is(judgeClocks(peers(HOUR, -HOUR)).verdict, 'unclear')
 })
 
-test('a small difference is no news, and neither is silence', (t) => {
+test('there is no warning for a small difference, or without peers', (t) => {
   t.deepEqual(clockWarnings(judgeClocks(peers(2_000, -4_000))), [])
   t.deepEqual(clockWarnings(judgeClocks([])), [])
 })

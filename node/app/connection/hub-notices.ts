@@ -19,7 +19,7 @@ import { giveBucketLogin } from './bucket-login.ts'
 type Fetched = Pick<Submission, 'data' | 'image' | 'apt' | 'uploadTo'>
 
 /** Events that say why a list of files takes longer: the words before their text, and the field that has it. */
-const NEWS: Readonly<Record<string, [word: string, field: string]>> = {
+const DELAY_EVENTS: Readonly<Record<string, [word: string, field: string]>> = {
   'submission:waiting': ['waiting', 'reason'],
   'model:waiting': ['waiting', 'reason'],
   'image:waiting': ['waiting', 'reason'],
@@ -84,7 +84,7 @@ async function follow(client: ApiClient, signal: AbortSignal, say: (text: string
   try {
     const events = serverEvents<LogEvent>(client.events.$get({ query: {} }, { init: { signal } }))
     for await (const event of events) {
-      const [word, field = ''] = NEWS[event.event] ?? []
+      const [word, field = ''] = DELAY_EVENTS[event.event] ?? []
       if (word !== undefined) say(`${word}: ${plain(String(event[field]))}`)
     }
   } catch {

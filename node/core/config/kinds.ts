@@ -235,7 +235,7 @@ export const portRange: Kind<PortRange> = {
   write: ({ first, last }) => `${first}-${last}`
 }
 
-/** Where news goes. A comma separates targets, except within quotes. */
+/** Notification targets. A comma separates targets, except within quotes. */
 export const notifyTargets: Kind<string[]> = list(
   readAs(absoluteTarget),
   `${TARGETS}; several are separated by commas, and an argument with a comma needs quotes`,

@@ -1,4 +1,4 @@
-/** News to webhooks on loopback, and to programs. */
+/** Notifications to webhooks on loopback, and to programs. */
 import { once } from 'node:events'
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
@@ -125,7 +125,7 @@ test('a redirect is not followed, and a refusal is not repeated', async (t) => {
   t.is(got[0]?.body['text'], 'alice is no longer offered: its node is stopping')
 })
 
-test('a pause is told with its end, and the end of the hours is no news', async (t) => {
+test('a pause is notified with its end, and the end of the offered hours is not notified', async (t) => {
   const { got, url } = await serve(t, (response) => response.end())
   const { events, notifier } = follow({ targets: [url] })
   events.emit({ event: 'provider:withdrawn', reason: 'outside its scheduled hours (22-8)', isPlanned: true })
@@ -157,8 +157,8 @@ test('a program gets the text as an argument and in variables, and no shell read
   end({ detail: `$(touch ${dir}/shell) \`id\`; "x"` })
   end({ dryRun: true })
   await notifier.close()
-  const news = `train (j-1) failed with exit code 3: $(touch ${dir}/shell) \`id\`; "x"`
-  t.is(readFileSync(join(dir, 'told'), 'utf8'), `--to|a b|${news}|j-1|3|`)
+  const text = `train (j-1) failed with exit code 3: $(touch ${dir}/shell) \`id\`; "x"`
+  t.is(readFileSync(join(dir, 'told'), 'utf8'), `--to|a b|${text}|j-1|3|`)
   t.like(failed(), [{ target: '/nowhere/tell', reason: 'command not found: /nowhere/tell' }])
 })
 
@@ -171,7 +171,7 @@ test('targets are read as written, and programs keep their folder', (t) => {
   t.is(targetName('https://hooks.example.org/T0/secret'), 'hooks.example.org')
 })
 
-test('a start without GPUs is news only if the machine was offered before', (t) => {
+test('a start without GPUs is notified only if the machine was offered before', (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'swarm-notify-'))
   t.teardown(() => rmSync(dataDir, { recursive: true }))
   const start = (offer: boolean, ...missing: string[]): string | undefined =>

@@ -11,10 +11,10 @@ import { refuseHiddenTargets } from './confined.ts'
 /** Pauses before the second, third and fourth try. */
 const PAUSES_MS = [2000, 15_000, 60_000]
 const TIMEOUT_MS = 10_000
-/** How long a stopping node waits for news that is on its way. */
+/** How long a stopping node waits for pending notifications. */
 const CLOSE_MS = 3000
-/** More news than this at a time is dropped. A study could end hundreds of jobs while a webhook does not answer. */
-const MAX_UNDER_WAY = 64
+/** Further notifications are dropped. A study could end hundreds of jobs while a webhook does not answer. */
+const MAX_PENDING = 64
 
 interface JobFacts {
   name: string
@@ -25,9 +25,9 @@ interface JobFacts {
 }
 
 export interface NotifierOptions {
-  /** Where news goes, as the setting has it. */
+  /** The notification targets from the settings. */
   targets: readonly string[]
-  /** Where news of a job goes, if it has targets of its own. They are forgotten with this call. */
+  /** A job's own notification targets, if it has any. They are forgotten with this call. */
   targetsOf: (job: string) => Promise<readonly string[] | undefined>
   describe: (job: string) => JobFacts
   /** The name of this node. */
@@ -42,7 +42,7 @@ export interface NotifierOptions {
 export class Notifier {
   #options: NotifierOptions
   #unsubscribe: () => void
-  #underWay = new Set<Promise<void>>()
+  #pending = new Set<Promise<void>>()
   /** Ends the pauses between tries. */
   #closing = new AbortController()
 
@@ -52,43 +52,43 @@ export class Notifier {
     this.#unsubscribe = options.events.subscribe((event) => this.#onEvent(event))
   }
 
-  /** Gives news that is on its way a last moment. */
+  /** Waits briefly for pending notifications. */
   async close(): Promise<void> {
     this.#unsubscribe()
     this.#closing.abort()
     const { closeMs = CLOSE_MS } = this.#options
-    await within(closeMs, Promise.all(this.#underWay))
+    await within(closeMs, Promise.all(this.#pending))
   }
 
   #onEvent(event: LogEvent): void {
     const { job } = event
     const { targets, targetsOf, node } = this.#options
     if (event.event === 'job:ended' && job !== undefined && event['dryRun'] !== true) {
-      const news = jobNews(event, job, this.#options.describe(job))
-      this.#track(targetsOf(job).then(async (own) => await this.#tell(own ?? targets, news)))
+      const notification = jobNotification(event, job, this.#options.describe(job))
+      this.#track(targetsOf(job).then(async (own) => await this.#notify(own ?? targets, notification)))
     } else if (event.event === 'provider:withdrawn' && event['isPlanned'] !== true && targets.length > 0) {
       const reason = String(event['reason'])
       const text = `${node} is no longer offered: ${reason}`
-      this.#track(this.#tell(targets, { event: 'not-offered', text, details: { node, reason } }))
+      this.#track(this.#notify(targets, { event: 'not-offered', text, details: { node, reason } }))
     } else if (event.event === 'alert:raised' && event['severity'] === 'warning' && targets.length > 0) {
       const { rule, text, fix } = event as LogEvent & Record<'rule' | 'text' | 'fix', string>
-      this.#track(this.#tell(targets, { event: 'alert', text: `${node}: ${text}`, details: { node, rule, fix } }))
+      this.#track(this.#notify(targets, { event: 'alert', text: `${node}: ${text}`, details: { node, rule, fix } }))
     }
   }
 
   #track(work: Promise<void>): void {
     const done = work
       .catch((error: unknown) => this.#failed('', (error as Error).message))
-      .finally(() => this.#underWay.delete(done))
-    this.#underWay.add(done)
+      .finally(() => this.#pending.delete(done))
+    this.#pending.add(done)
   }
 
-  async #tell(targets: readonly string[], news: Notification): Promise<void> {
-    if (this.#underWay.size > MAX_UNDER_WAY) return this.#failed('', 'too many notifications at once')
-    await Promise.all(targets.map(async (target) => await this.#deliver(target, news)))
+  async #notify(targets: readonly string[], notification: Notification): Promise<void> {
+    if (this.#pending.size > MAX_PENDING) return this.#failed('', 'too many notifications at once')
+    await Promise.all(targets.map(async (target) => await this.#deliver(target, notification)))
   }
 
-  async #deliver(text: string, news: Notification): Promise<void> {
+  async #deliver(text: string, notification: Notification): Promise<void> {
     const { pausesMs = PAUSES_MS, timeoutMs = TIMEOUT_MS } = this.#options
     const target = parseTarget(text)
     if (target === undefined || target.type === 'none') return
@@ -96,7 +96,7 @@ export class Notifier {
     const { send, NotifyError } = await import('./send.ts')
     for (let tries = 0; ; tries++) {
       try {
-        return await send(target, news, timeoutMs)
+        return await send(target, notification, timeoutMs)
       } catch (error) {
         const pauseMs = pausesMs[tries]
         const mayRepeat = error instanceof NotifyError && error.again && !this.#closing.signal.aborted
@@ -112,7 +112,7 @@ export class Notifier {
   }
 }
 
-function jobNews(event: LogEvent, job: string, { name, output, isComplete }: JobFacts): Notification {
+function jobNotification(event: LogEvent, job: string, { name, output, isComplete }: JobFacts): Notification {
   const { cause, exitCode, signal, detail } = event as LogEvent & Record<string, unknown>
   const details = { job, name, cause: String(cause), exitCode: Number(exitCode ?? 0), output }
   const isLost = cause === 'succeeded' && !isComplete

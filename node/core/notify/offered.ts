@@ -1,4 +1,4 @@
-/** Remembers whether this machine was offered, so that a start without its GPUs or its sandbox is news. */
+/** Remembers whether this machine was offered, so that a start without its GPUs or its sandbox causes a notification. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 

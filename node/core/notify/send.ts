@@ -1,4 +1,4 @@
-/** Sends one piece of news to one target. */
+/** Sends one notification to one target. */
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { promisify } from 'node:util'
@@ -14,7 +14,7 @@ export interface Notification {
   details: Readonly<Record<string, string | number>>
 }
 
-/** News that did not arrive. `again`: it may arrive if it is sent once more. */
+/** A notification that did not arrive. `again`: it may arrive if it is sent once more. */
 export class NotifyError extends SwarmError<'ERR_NOTIFY'> {
   readonly again: boolean
 
@@ -27,20 +27,20 @@ export class NotifyError extends SwarmError<'ERR_NOTIFY'> {
 /** @param timeoutMs after which the request or the program is ended. @throws NotifyError */
 export async function send(
   target: Exclude<Target, { type: 'none' }>,
-  news: Notification,
+  notification: Notification,
   timeoutMs: number
 ): Promise<void> {
   switch (target.type) {
     case 'webhook':
-      return await post(target, news, timeoutMs)
+      return await post(target, notification, timeoutMs)
     case 'command':
-      return await runProgram([...target.words, news.text], variablesOf(news), timeoutMs)
+      return await runProgram([...target.words, notification.text], variablesOf(notification), timeoutMs)
     case 'desktop':
-      return await runProgram(desktopCommand(news.text), desktopBus(), timeoutMs)
+      return await runProgram(desktopCommand(notification.text), desktopBus(), timeoutMs)
   }
 }
 
-/** Redirects are not followed: news goes to the address that the user named, and to no other. */
+/** Redirects are not followed: a notification goes to the address that the user named, and to no other. */
 async function post(
   { url, authorization }: Extract<Target, { type: 'webhook' }>,
   { event, text, details }: Notification,

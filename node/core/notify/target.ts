@@ -1,4 +1,4 @@
-/** Where news goes: to the desktop, to a program of the user, or to a web address. Each is written as one text. */
+/** Notification targets: the desktop, a user's program, or a webhook. Each is written as one string. */
 import { join, resolve } from 'node:path'
 import { homeFolder } from '../disk/user-folders.ts'
 

@@ -12,7 +12,7 @@ export class UsageFeed {
   #dataPct: () => number | undefined
   #stepTimes: () => StepTimes | undefined
   #now: () => number
-  readonly #news = new Progressing()
+  readonly #updates = new Progressing()
 
   /** @param now the wall clock with which values are added to the meters */
   constructor(
@@ -33,18 +33,18 @@ export class UsageFeed {
 
   /** There are new values in the meters. */
   tell(): void {
-    this.#news.tell()
+    this.#updates.tell()
   }
 
   /** Readers still get the last values. */
   end(): void {
-    this.#news.end()
+    this.#updates.end()
   }
 
   /** All that is known, then the newest values after each change, until the end or the signal. */
   async *read(signal: AbortSignal): AsyncGenerator<UsagePiece> {
     let isFirst = true
-    for await (const _ of this.#news.read(signal)) {
+    for await (const _ of this.#updates.read(signal)) {
       yield this.#piece(isFirst)
       isFirst = false
     }

@@ -11,7 +11,7 @@ const idle = (idleMs: number, more = {}) => ({
   ...more
 })
 
-test('GPUs that are busy, or have done nothing for a short time, are no news', (t) => {
+test('GPUs that are busy, or have done nothing for a short time, do not count as idle', (t) => {
   t.is(findIdle([]), undefined)
   t.is(findIdle([BUSY]), undefined)
   t.is(findIdle([BUSY, idle(IDLE_MS - 1)]), undefined)

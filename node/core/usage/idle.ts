@@ -1,6 +1,6 @@
 /**
  * Decides whether a job's GPUs idle, and what for. Programs save checkpoints, evaluate and load for a minute or two, which
- * is no news.
+ * is not worth a warning.
  */
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'

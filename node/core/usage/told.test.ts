@@ -29,7 +29,7 @@ test('nothing is known of a silent member, and of one without GPUs', (t) => {
   t.is(cpu.idleMs(0, 0), undefined)
 })
 
-test('a reader gets all that is known, then the news, and the last values after the end', async (t) => {
+test('a reader gets all that is known, then the updates, and the last values after the end', async (t) => {
   const meter = new Meter({ unit: 'GPU-a', model: 'rtx4090' })
   meter.add(0, { utilisationPct: 10 })
   meter.add(20_000, { utilisationPct: 20 })

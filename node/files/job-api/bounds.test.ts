@@ -8,7 +8,7 @@ function gated(prefix: string, maxRequests?: number) {
   const waiting: Array<() => void> = []
   const seen = { now: 0, most: 0, paths: [] as string[] }
   let isOpen = false
-  const news: Array<() => void> = []
+  const requestWaiters: Array<() => void> = []
   const route: JobApiRoute = {
     prefix,
     ...(maxRequests === undefined ? {} : { maxRequests }),
@@ -16,14 +16,14 @@ function gated(prefix: string, maxRequests?: number) {
       seen.now += 1
       seen.most = Math.max(seen.most, seen.now)
       seen.paths.push(request.url ?? '')
-      for (const tell of news.splice(0)) tell()
+      for (const wake of requestWaiters.splice(0)) wake()
       if (!isOpen) await new Promise<void>((resolve) => waiting.push(resolve))
       seen.now -= 1
       reply(response, 200, request.url)
     }
   }
   const until = async (count: number): Promise<void> => {
-    while (seen.paths.length < count) await new Promise<void>((resolve) => news.push(resolve))
+    while (seen.paths.length < count) await new Promise<void>((resolve) => requestWaiters.push(resolve))
   }
   const open = (): void => {
     isOpen = true

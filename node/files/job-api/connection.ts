@@ -10,10 +10,10 @@ import type { Socket } from 'node:net'
 const MAX_WAITING = 16
 
 /**
- * If this process stood still, its timers fire before it reads what came meanwhile. So a connection that seems to be idle
- * is closed only if there is no news for this long after that, ms.
+ * After this process was blocked, its timers fire before it reads pending data. So a connection that seems to be idle
+ * is closed only if no data arrives for this much longer.
  */
-const LATE_NEWS_MS = 100
+const IDLE_GRACE_MS = 100
 
 /** Answers a request, and resolves once everything for it has ended. Never rejects. */
 export type Answer = (request: IncomingMessage, response: ServerResponse) => Promise<void>
@@ -58,7 +58,7 @@ export class JobApiConnection {
   #waitForRequest(): void {
     if (this.#socket.destroyed) return
     this.#timer = setTimeout(() => {
-      this.#timer = setTimeout(() => this.#socket.destroy(), LATE_NEWS_MS)
+      this.#timer = setTimeout(() => this.#socket.destroy(), IDLE_GRACE_MS)
     }, this.#idleMs)
   }
 }
@@ -68,5 +68,5 @@ export function closeIfSilent(socket: Socket): void {
   const countBytes = (): number => socket.bytesRead + socket.bytesWritten
   const before = countBytes()
   // A route that has to wait itself sets the limit to 0 meanwhile.
-  setTimeout(() => (countBytes() === before && socket.timeout !== 0 ? socket.destroy() : undefined), LATE_NEWS_MS)
+  setTimeout(() => (countBytes() === before && socket.timeout !== 0 ? socket.destroy() : undefined), IDLE_GRACE_MS)
 }

@@ -242,7 +242,7 @@ export class TransferClient {
     for await (const bytes of pieces) yield checkPairs(JSON.parse(bytes.toString('utf8')))
   }
 
-  /** How busy a member's part of an attempt is: first all that it knows, then the news. Returns when its part is over. */
+  /** Streams a member's usage in an attempt: first all known values, then updates. Returns when its part is over. */
   async *followUsage(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): AsyncGenerator<UsagePiece> {
     if (member === this.#network.self) return yield* this.#local.lease(job, attempt)?.usage.feed.read(signal) ?? []
     const pieces = this.#pieces(member, { kind: 'usage', job, attempt }, MAX_JSON_BYTES, signal)

@@ -16,25 +16,25 @@ const MAX_TEXT = 200
 
 export class PairFeed {
   #pairs: readonly PairView[] = []
-  readonly #news = new Progressing()
+  readonly #updates = new Progressing()
 
   /** Replaces what is known. */
   tell(pairs: readonly PairView[]): void {
     this.#pairs = pairs.slice(0, MAX_PAIRS).map(withFewCandidates)
-    this.#news.tell()
+    this.#updates.tell()
   }
 
   /** Readers still get the last state. */
   end(): void {
-    this.#news.end()
+    this.#updates.end()
   }
 
   /** The state now, and again after each change, until the end or the signal. */
   async *read(signal: AbortSignal): AsyncGenerator<readonly PairView[]> {
-    for await (const _ of this.#news.read(signal)) {
+    for await (const _ of this.#updates.read(signal)) {
       const pairs = this.#pairs
       yield pairs
-      if (!this.#news.isOver) await delay(GATHER_MS, undefined, { signal }).catch(() => {})
+      if (!this.#updates.isOver) await delay(GATHER_MS, undefined, { signal }).catch(() => {})
     }
   }
 }

@@ -157,7 +157,7 @@ export class PoolNode implements PoolRole {
     this.#prompt(peer)
   }
 
-  /** Without it, the provider gets the news with its next report. */
+  /** Asks the provider to report now. Otherwise it learns of the change with its next report. */
   #prompt(peer: PeerId): void {
     ask(this.#parts.client, { peer, key: REPORT_PROMPT, body: {} }, this.#stopped.signal).catch(() => {})
   }

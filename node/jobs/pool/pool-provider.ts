@@ -125,8 +125,8 @@ export class PoolProvider implements PoolRole {
         return void node.close().catch(() => {})
       }
       const status = this.#status(node.provider.view(), isBusy)
-      const isNews = JSON.stringify(status) !== this.#sent || this.#leases.length > 0 || this.#failures > 0
-      if (hasJoined && (isNews || silentMs >= REPORT_EVERY_MS - POLL_MS)) await this.#report(node, status)
+      const hasUpdate = JSON.stringify(status) !== this.#sent || this.#leases.length > 0 || this.#failures > 0
+      if (hasJoined && (hasUpdate || silentMs >= REPORT_EVERY_MS - POLL_MS)) await this.#report(node, status)
       const retryMs = Math.min(REPORT_EVERY_MS, FIRST_RETRY_MS * 2 ** (this.#failures - 1))
       await (this.#failures === 0 ? within(POLL_MS, woken) : delay(retryMs, undefined, { signal }).catch(() => {}))
     }

@@ -27,6 +27,6 @@ export interface GpuSample {
 export interface GpuSamples {
   /** Undefined if the GPU has not been heard of lately. */
   latest(uuid: string): GpuSample | undefined
-  /** Calls `onSamples` with all GPUs whenever there is news. Returns what ends it. */
+  /** Calls `onSamples` with all GPUs after each update. Returns a function that unsubscribes. */
   subscribe(onSamples: (samples: readonly GpuSample[]) => void): () => void
 }

@@ -12,7 +12,7 @@ import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { unitsField } from '../../jobs/prices/units.ts'
 
-/** What all jobs of the program have in common, except for its variables. Maps set `notify`, as their jobs are no news. */
+/** What all jobs of the program have in common, except for its variables. Maps set `notify`, to turn notifications off. */
 export type ProgramJob = Omit<JobSubmission, OfOneJob> & Pick<JobSubmission, 'notify'>
 
 /** Gives a job the listings that other jobs have pinned for the same datasets, since a second listing may differ. */

@@ -61,8 +61,8 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
 
   /** Resolves with the view once it is newer than `since`, or at once if nothing runs. */
   async wait(name: string, since: number, signal: AbortSignal): Promise<View> {
-    const isNews = ({ version, state }: View): boolean => version > since || state !== 'running'
-    return await this.changes.until(async () => await this.view(name), isNews, signal)
+    const hasChanged = ({ version, state }: View): boolean => version > since || state !== 'running'
+    return await this.changes.until(async () => await this.view(name), hasChanged, signal)
   }
 
   /** @throws EntryError UNKNOWN, OVER */

@@ -63,10 +63,10 @@ export class TuningRun implements Workload {
   }
 
   async cancel(): Promise<void> {
-    const isNews = await this.#state.change((record) =>
+    const hasChanged = await this.#state.change((record) =>
       ended({ ...record, awaitsAdapter: record.swarmJob !== undefined }, { status: TuningStatus.cancelled })
     )
-    if (isNews) await this.log({ message: 'The job was cancelled' })
+    if (hasChanged) await this.log({ message: 'The job was cancelled' })
     const { swarmJob } = this.record
     if (swarmJob !== undefined) await this.#parts.node.stop(swarmJob).catch(() => {})
   }
@@ -150,10 +150,10 @@ export class TuningRun implements Workload {
   }
 
   async #onRunning(): Promise<void> {
-    const isNews = await this.#state.settle(({ job, ...record }) =>
+    const hasChanged = await this.#state.settle(({ job, ...record }) =>
       job.status === TuningStatus.queued ? { ...record, job: { ...job, status: TuningStatus.running } } : undefined
     )
-    if (isNews) await this.log({ message: 'Fine-tuning job started' })
+    if (hasChanged) await this.log({ message: 'Fine-tuning job started' })
   }
 
   async #onStep(step: number, metrics: Record<string, number | null>): Promise<void> {
@@ -258,8 +258,8 @@ export class TuningRun implements Workload {
   }
 
   async #end(end: Partial<TuningJob>, message: string): Promise<void> {
-    const isNews = await this.#state.settle((record) => ended(record, end))
-    if (isNews) await this.log({ level: end.status === TuningStatus.failed ? 'error' : 'info', message })
+    const hasChanged = await this.#state.settle((record) => ended(record, end))
+    if (hasChanged) await this.log({ level: end.status === TuningStatus.failed ? 'error' : 'info', message })
   }
 }
 

@@ -216,8 +216,8 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   /** Resolves with the view once it is newer than `since`, or when the signal aborts. */
   async wait(name: string, since: number, signal: AbortSignal): Promise<ServiceView> {
-    const isNews = ({ version }: ServiceView): boolean => version > since
-    return await this.changes.until(async () => await this.#view(name), isNews, signal)
+    const hasChanged = ({ version }: ServiceView): boolean => version > since
+    return await this.changes.until(async () => await this.#view(name), hasChanged, signal)
   }
 
   /** Changes what needs no other program. @throws EntryError UNKNOWN */

@@ -84,9 +84,9 @@ export class StudyRun implements Run<StudyView> {
     })
     const listener: TrialJobsListener = {
       onPlaced: (job, providers) => this.#onPlaced(job, providers),
-      onNews: (news, view) => {
-        if (news.type === 'jobEnded' && news.end === 'unplaced') this.#onUnplaced(news.detail, view)
-        this.#input(news)
+      onEvent: (event, view) => {
+        if (event.type === 'jobEnded' && event.end === 'unplaced') this.#onUnplaced(event.detail, view)
+        this.#input(event)
       },
       onSearchChange: () => this.#runTasks(),
       onWait: (text) => this.#setNote(`a trial is waiting: ${text}`)
@@ -211,7 +211,7 @@ export class StudyRun implements Run<StudyView> {
     this.#options.onChange()
   }
 
-  /** The last note before `leave` says why the study was left, so late news must not replace it. */
+  /** The last note before `leave` says why the study was left, so a late event must not replace it. */
   #setNote(note: string): void {
     if (note === this.#note || this.#leaving.signal.aborted) return
     this.#note = note

@@ -26,7 +26,7 @@ export interface TrialJobsListener {
   /** A job's program runs on these providers. */
   onPlaced: (job: JobId, providers: string[]) => void
   /** A job has reported something or has ended. `view` is undefined if the node has forgotten it. */
-  onNews: (news: Extract<StudyInput, { type: 'reported' | 'jobEnded' }>, view?: JobView) => void
+  onEvent: (event: Extract<StudyInput, { type: 'reported' | 'jobEnded' }>, view?: JobView) => void
   /** A job began or ended its search for a provider, which can change how many jobs can be submitted. */
   onSearchChange: () => void
   /** A job waits for a pool, or cannot be paid. */
@@ -86,7 +86,7 @@ export class TrialJobs {
     const output = join(setup.output, 'trials', String(trial.number).padStart(3, '0'))
     const source = { archive: folder.archive }
     const origin = { ...setup.job.origin, study: setup.name }
-    // A study has many jobs, whose ends are no news.
+    // A study has many jobs, so their ends cause no notifications.
     const { job } = await node.submit({ ...setup.job, name, env, output, source, origin, waitMs: WAIT_MS, notify: [] })
     node.costs.add(job, [folder.workload])
     return { job, isFound: false }
@@ -146,14 +146,14 @@ export class TrialJobs {
     const all = (metrics ?? {}) as Record<string, number | null>
     const value = Object.hasOwn(all, metric) ? (all[metric] ?? Number.NaN) : undefined
     const counted = { attempt, number: Number(number), step: Number(step ?? 0) }
-    this.#options.listener.onNews({ type: 'reported', job, ...counted, value, names: Object.keys(all) })
+    this.#options.listener.onEvent({ type: 'reported', job, ...counted, value, names: Object.keys(all) })
   }
 
   #onEnded(job: JobId, view = this.view(job)): void {
     const { outcome } = view ?? {}
     const end = outcome === undefined ? 'lost' : jobEnd(outcome)
     const detail = outcome === undefined ? 'the node no longer knows its job' : endDetail(outcome)
-    this.#options.listener.onNews({ type: 'jobEnded', job, end, detail }, view)
+    this.#options.listener.onEvent({ type: 'jobEnded', job, end, detail }, view)
   }
 
   /** Handles what jobs did while the study did not run: their reports and their ends. */

@@ -75,7 +75,7 @@ interface Result {
 
 /** Does in this process, and at once, what a worker does: here, the result of a piece is the piece. */
 function worker(job: string): RequestListener {
-  const news = { wake: (): void => {} }
+  const longPoll = { wake: (): void => {} }
   let results: Result[] = []
   let count = 0
   const take = (body: Buffer): void => {
@@ -85,7 +85,7 @@ function worker(job: string): RequestListener {
       results.push({ number: ++count, piece, text: Buffer.from(body.subarray(end + 1, end + 1 + bytes)) })
       at = end + 1 + bytes
     }
-    news.wake()
+    longPoll.wake()
   }
   const answer = async (req: IncomingMessage, res: ServerResponse): Promise<void> => {
     const url = new URL(req.url ?? '', 'http://worker')
@@ -95,7 +95,7 @@ function worker(job: string): RequestListener {
     results = results.filter(({ number }) => number > Number(url.searchParams.get('after')))
     if (results.length === 0 && url.searchParams.get('wait') !== '0')
       await new Promise<void>((resolve) => {
-        news.wake = resolve
+        longPoll.wake = resolve
         setTimeout(resolve, 5_000).unref()
       })
     const some = results.slice(0, RESULTS_AT_ONCE)

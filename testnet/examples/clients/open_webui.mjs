@@ -9,7 +9,7 @@ const page = await browser.newPage()
 page.setDefaultTimeout(120_000)
 try {
   await page.goto('http://127.0.0.1:3000')
-  // The first visit begins with the news.
+  // The first visit opens a dialog with release notes.
   await page.getByRole('button', { name: 'Okay' }).click()
   const input = page.locator('#chat-input')
   await input.click()

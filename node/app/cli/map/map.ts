@@ -29,8 +29,8 @@ import { printPrices } from '../../job-text/price-notes.ts'
 
 /** The file with all outputs, in the folder for results. */
 const RESULTS_FILE = 'results.txt'
-/** Without a terminal, so many lines tell of the progress. */
-const NEWS = 10
+/** Without a terminal, progress is printed in this many lines. */
+const PROGRESS_LINES = 10
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function map(given: Invocation<MapFlags>): Promise<number> {
@@ -110,7 +110,7 @@ export async function watch(invocation: Invocation<object>): Promise<number> {
 async function follow(client: ApiClient, output: Output, first: MapView, isDetached: boolean): Promise<number> {
   const { err } = output
   const steps = createSteps(err, first.openedAt)
-  let told = ''
+  let lastUpdate = ''
   const warned = new Set<string>()
   const newWarnings = ({ warnings = [] }: MapView): string[] => warnings.filter((one) => !warned.has(one))
   const warnOfNew = (view: MapView): void => {
@@ -138,9 +138,9 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
       warnOfNew(view)
       steps.now(progressText(view))
       // Not every second, but whenever another tenth is done, or something else is wrong.
-      const news = `${Math.floor((NEWS * view.done) / view.pieces)} ${view.note}`
-      if (!err.isTerminal && news !== told) err.line(progressText(view))
-      told = news
+      const update = `${Math.floor((PROGRESS_LINES * view.done) / view.pieces)} ${view.note}`
+      if (!err.isTerminal && update !== lastUpdate) err.line(progressText(view))
+      lastUpdate = update
     },
     close: steps.close,
     async end(view) {

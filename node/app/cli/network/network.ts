@@ -103,7 +103,7 @@ export async function renewNetwork(invocation: Invocation<object>): Promise<void
 async function enterWithNewSecret(
   invocation: Invocation<object>,
   name: string,
-  news: readonly string[]
+  notes: readonly string[]
 ): Promise<void> {
   const { flags, env, output } = invocation
   const client = await enterNetwork(invocation, { name, closed: { secret: newSecret(), addresses: [] } })
@@ -112,7 +112,7 @@ async function enterWithNewSecret(
   const invitation = invitationOf(status, dataDir) ?? ''
   if (output.json) return printJson(output, { network: name, invitation, hasPublicNode: hasPublicNode(status) })
   await printInvitation(output, invitation)
-  for (const line of news) output.err.line(line)
+  for (const line of notes) output.err.line(line)
   printMeeting(output.err, status)
 }
 

@@ -109,9 +109,9 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
       if (asks) question.see(view)
       if (!question.isOpen) {
         steps.now(startText(view))
-        for (const news of newsIn(view, err.isTerminal)) {
-          if (!told.has(keyOf(news))) steps.note(news)
-          told.add(keyOf(news))
+        for (const update of updatesIn(view, err.isTerminal)) {
+          if (!told.has(keyOf(update))) steps.note(update)
+          told.add(keyOf(update))
         }
       }
       const query = { since: String(view.version) }
@@ -144,7 +144,7 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
     }
     return ExitCode.notStarted
   }
-  for (const news of splitNews(view)) if (!told.has(keyOf(news))) err.line(news)
+  for (const update of splitUpdates(view)) if (!told.has(keyOf(update))) err.line(update)
   await printReplicaChanges(client, err, view)
   if (output.json) return ExitCode.ok
   err.line(
@@ -172,21 +172,21 @@ function startText(view: ServiceView): string {
   return `${plain(name)}: ${ready} of ${wanted} ready; ${now || 'starting'}${cost}`
 }
 
-/** Lines that stay. A terminal shows the start itself as it changes. */
-function newsIn(view: ServiceView, isTerminal: boolean): string[] {
+/** Updates that get a line of their own. On a terminal, the live line shows the progress of the start. */
+function updatesIn(view: ServiceView, isTerminal: boolean): string[] {
   const [, ...trouble] = view.note.split('; ')
   return [
-    ...splitNews(view),
+    ...splitUpdates(view),
     ...(isTerminal ? [] : [startText(view)]),
     ...(trouble.length === 0 ? [] : [plain(trouble.join('; '))])
   ]
 }
 
-function splitNews({ replicas, generation }: ServiceView): string[] {
+function splitUpdates({ replicas, generation }: ServiceView): string[] {
   return replicas.filter((replica) => replica.generation === generation).flatMap(splitLines)
 }
 
-/** Progress in numbers alone is no news. */
-function keyOf(news: string): string {
-  return news.replaceAll(/[\d.]+/g, '')
+/** Updates that differ only in their numbers have the same key, so only the first is printed. */
+function keyOf(update: string): string {
+  return update.replaceAll(/[\d.]+/g, '')
 }

@@ -129,8 +129,8 @@ async function follow(client: ApiClient, output: Output, first: StepsView, isDet
     show(latest) {
       view = latest
       if (board !== undefined) return draw()
-      const news = changes(told, view)
-      if (latest !== first) for (const line of news) err.line(line)
+      const updates = changes(told, view)
+      if (latest !== first) for (const line of updates) err.line(line)
       // The table says all that has changed until then. After the end, it comes last.
       else if (first.state === StepsState.running) err.line(summary(err, first))
     },

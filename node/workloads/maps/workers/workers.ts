@@ -317,7 +317,7 @@ function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSe
   const origin = { ...job.origin, inputList: join(folder.dir, INPUT_LIST), results: resultPaths }
   return {
     ...{ name, openedAt, generation: 1 },
-    // A map has many jobs, whose ends are no news.
+    // A map has many jobs, so their ends cause no notifications.
     job: {
       ...job,
       needs: withSlurm(needs, job.command),

@@ -125,14 +125,14 @@ function showWaiting({ steps, sink, asks }: ProgressContext, said: Set<string>, 
   // Jobs that queue behind this one are not worth another line.
   const topic = `${poolWaitText(waiting)} ${waiting.queue?.place ?? ''}`
   const isFirst = said.size === 0
-  const isNews = !said.has(topic)
+  const isNewTopic = !said.has(topic)
   // A job that was overtaken returns to a place that it had before.
   if (waiting.queue !== undefined) said.clear()
   said.add(topic)
   // A question follows on a terminal, over which nothing may be drawn.
   const isAsking = isFirst && asks === true
   // The line of the current activity is too short for a pool's causes.
-  const isNote = isNews && (isAsking || !sink.isTerminal || hasPoolCause(waiting))
+  const isNote = isNewTopic && (isAsking || !sink.isTerminal || hasPoolCause(waiting))
   const brief = isPoolStarting(waiting) ? 'waiting for the pool' : 'waiting for a provider'
   steps.now(isAsking ? '' : hasPoolCause(waiting) ? brief : text)
   if (isNote) steps.note(text)
