@@ -1,13 +1,13 @@
 import test from 'ava'
 import {
   type Bench,
-  type Figure,
+  type Measurement,
   median,
   medianInterval,
   pickQuantile,
   quantile,
   reaches,
-  takeFigures
+  takeMeasurements
 } from './bench.ts'
 
 const spec = { name: 'x_ms', unit: 'ms', goal: 10, better: 'less' } as const
@@ -29,31 +29,31 @@ test('the interval of a median is that of the sign test', (t) => {
   t.true(Number.isNaN(medianInterval([])[0]))
 })
 
-test('a figure is the median of its runs unless its bench has a `pick`, and it keeps all runs', async (t) => {
+test('a measurement is the median of its runs unless its bench has a `pick`, and it keeps all runs', async (t) => {
   const bench: Bench = {
-    figures: [spec, { ...spec, name: 'x_ms_p99', pick: pickQuantile(1) }],
+    measurements: [spec, { ...spec, name: 'x_ms_p99', pick: pickQuantile(1) }],
     run: async () => ({ x_ms: [1, 5, 3], x_ms_p99: [1, 5, 3] })
   }
-  const [mid, high] = await takeFigures(bench, () => {})
+  const [mid, high] = await takeMeasurements(bench, () => {})
   t.like(mid, { name: 'x_ms', value: 3, runs: [1, 5, 3], reason: '' })
   t.like(high, { value: 5 })
 })
 
-test('if a bench fails or cannot run, each of its figures has the reason', async (t) => {
-  const failing: Bench = { figures: [spec], run: () => Promise.reject(new Error('no device')) }
-  t.like((await takeFigures(failing, () => {}))[0], { value: undefined, reason: 'no device' })
-  t.like((await takeFigures({ ...failing, missing: () => 'root' }, () => {}))[0], {
+test('if a bench fails or cannot run, each of its measurements has the reason', async (t) => {
+  const failing: Bench = { measurements: [spec], run: () => Promise.reject(new Error('no device')) }
+  t.like((await takeMeasurements(failing, () => {}))[0], { value: undefined, reason: 'no device' })
+  t.like((await takeMeasurements({ ...failing, missing: () => 'root' }, () => {}))[0], {
     value: undefined,
     reason: 'needs root'
   })
 })
 
 test('whether a goal is reached depends on whether more or less is better', (t) => {
-  const figure: Figure = { ...spec, runs: [10], value: 10, reason: '' }
-  t.true(reaches(figure))
-  t.false(reaches({ ...figure, value: 11 }))
-  t.true(reaches({ ...figure, value: 11, better: 'more' }))
-  t.is(reaches({ ...figure, value: undefined }), undefined)
-  const { goal: _, ...baseline } = figure
+  const measurement: Measurement = { ...spec, runs: [10], value: 10, reason: '' }
+  t.true(reaches(measurement))
+  t.false(reaches({ ...measurement, value: 11 }))
+  t.true(reaches({ ...measurement, value: 11, better: 'more' }))
+  t.is(reaches({ ...measurement, value: undefined }), undefined)
+  const { goal: _, ...baseline } = measurement
   t.is(reaches(baseline), undefined)
 })

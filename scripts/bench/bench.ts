@@ -1,10 +1,10 @@
-/** Defines benches and computes their figures. Each bench has a file, and `registry.ts` lists them by group. */
+/** Defines benches and computes their measurements. Each bench has a file, and `registry.ts` lists them by group. */
 
 /** Whether smaller or larger values are better. */
 export type Better = 'less' | 'more'
 
-/** A measured figure. */
-export interface Figure {
+/** One quantity that a bench has measured. */
+export interface Measurement {
   name: string
   unit: string
   /** Absent if the value is only reported, as for a baseline. */
@@ -18,20 +18,19 @@ export interface Figure {
   reason: string
 }
 
-/** A bench, which measures one or more figures together. */
+/** A bench, which takes one or more measurements together. */
 export interface Bench {
-  /** The figures that it measures. */
-  figures: FigureSpec[]
+  measurements: MeasurementSpec[]
   /** Says what this machine lacks for the bench; undefined if it can run. */
   missing?: () => string | undefined | Promise<string | undefined>
   /**
-   * Measures, and resolves with the values of all runs by the figure's name. It cleans up even if it fails. `report`
+   * Measures, and resolves with the values of all runs by the measurement's name. It cleans up even if it fails. `report`
    * shows a line about the progress.
    */
   run: (report: (line: string) => void) => Promise<Record<string, number[]>>
 }
 
-/** An entry of the registry: the names of a bench's figures, and how to load it. */
+/** An entry of the registry: the names of a bench's measurements, and how to load it. */
 export interface Entry {
   names: string[]
   /** It only starts `swarm` as a program, so `--against` runs it on commits that lack it. Others run as that commit has them. */
@@ -39,8 +38,8 @@ export interface Entry {
   load: () => Promise<Bench>
 }
 
-/** A figure that will be measured. `pick` computes its value from the runs; by default it is the median. */
-export interface FigureSpec extends Pick<Figure, 'name' | 'unit' | 'goal' | 'better'> {
+/** A measurement that will be taken. `pick` computes its value from the runs; by default it is the median. */
+export interface MeasurementSpec extends Pick<Measurement, 'name' | 'unit' | 'goal' | 'better'> {
   pick?: (runs: number[]) => number
 }
 
@@ -97,15 +96,15 @@ export function pickQuantile(q: number): (runs: number[]) => number {
   return (runs) => quantile(runs, q)
 }
 
-/** Runs a bench and returns its figures. If it fails, all of them have the error as their reason. */
-export async function takeFigures(bench: Bench, report: (line: string) => void): Promise<Figure[]> {
-  const without = (reason: string): Figure[] =>
-    bench.figures.map(({ pick: _, ...spec }) => ({ ...spec, runs: [], value: undefined, reason }))
+/** Runs a bench and returns its measurements. If it fails, all of them have the error as their reason. */
+export async function takeMeasurements(bench: Bench, report: (line: string) => void): Promise<Measurement[]> {
+  const without = (reason: string): Measurement[] =>
+    bench.measurements.map(({ pick: _, ...spec }) => ({ ...spec, runs: [], value: undefined, reason }))
   const missing = await bench.missing?.()
   if (missing !== undefined) return without(`needs ${missing}`)
   try {
     const taken = await bench.run(report)
-    return bench.figures.map(({ pick = median, ...spec }) => {
+    return bench.measurements.map(({ pick = median, ...spec }) => {
       const runs = taken[spec.name] ?? []
       return {
         ...spec,
@@ -119,8 +118,8 @@ export async function takeFigures(bench: Bench, report: (line: string) => void):
   }
 }
 
-/** Whether a figure reaches its goal; undefined if it has no value or no goal. */
-export function reaches({ value, goal, better }: Figure): boolean | undefined {
+/** Whether a measurement reaches its goal; undefined if it has no value or no goal. */
+export function reaches({ value, goal, better }: Measurement): boolean | undefined {
   if (value === undefined || goal === undefined) return undefined
   return better === 'less' ? value <= goal : value >= goal
 }

@@ -1,7 +1,7 @@
 /**
- * `npm run bench`: measures the figures of a group and prints a table. The group is `main`, or that of `--group=`,
+ * `npm run bench`: takes the measurements of a group and prints a table. The group is `main`, or that of `--group=`,
  * which `npm run bench:data` and the like set. With `--json` it prints an object of `{value, unit, goal, runs}` by
- * name. Names of figures choose some: `npm run bench -- start_ready_ms --json`. Progress goes to stderr.
+ * name. Names select single measurements: `npm run bench -- start_ready_ms --json`. Progress goes to stderr.
  * `--against COMMIT` compares with that commit instead, in `--pairs` pairs.
  */
 import { cpus, loadavg } from 'node:os'
@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util'
 import { table } from '../../node/app/format/table.ts'
 import { processOutput } from '../../node/app/terminal/output.ts'
 import type { Comparison } from './against.ts'
-import { type Entry, type Figure, reaches, takeFigures } from './bench.ts'
+import { type Entry, type Measurement, reaches, takeMeasurements } from './bench.ts'
 import { StealTime } from './steal-time.ts'
 import { BENCH_GROUPS, SHORT_SET } from './registry.ts'
 
@@ -20,13 +20,13 @@ const FLAGS = {
   pairs: { type: 'string', default: '3' }
 } as const
 
-/** Rounds to four digits. No figure is more precise. */
+/** Rounds to four digits. No measurement is more precise. */
 function round(value: number): number {
   return Number(value.toPrecision(4))
 }
 
-function asJson(figures: Figure[]): string {
-  const rows = figures.map(({ name, value, unit, goal, runs, reason }) => [
+function asJson(measurements: Measurement[]): string {
+  const rows = measurements.map(({ name, value, unit, goal, runs, reason }) => [
     name,
     {
       value: value === undefined ? null : round(value),
@@ -39,10 +39,10 @@ function asJson(figures: Figure[]): string {
   return JSON.stringify(Object.fromEntries(rows), null, 2)
 }
 
-function asTable(figures: Figure[]): string {
-  const rows = figures.map((figure) => {
-    const { name, value, unit, goal, better, runs, reason } = figure
-    const verdict = { true: 'met', false: 'not met', undefined: reason }[String(reaches(figure))] ?? ''
+function asTable(measurements: Measurement[]): string {
+  const rows = measurements.map((measurement) => {
+    const { name, value, unit, goal, better, runs, reason } = measurement
+    const verdict = { true: 'met', false: 'not met', undefined: reason }[String(reaches(measurement))] ?? ''
     const bound = goal === undefined ? '' : `${better === 'less' ? '≤' : '≥'} ${goal} ${unit}`
     return [name, value === undefined ? '–' : `${round(value)} ${unit}`, bound, verdict, String(runs.length)]
   })
@@ -81,7 +81,7 @@ async function main(args: string[]): Promise<void> {
   const entries = entriesFor(group, isShortSet ? SHORT_SET : names)
   const report = (line: string): void => console.error(line)
   const host = new StealTime()
-  const figures: Figure[] = []
+  const measurements: Measurement[] = []
   if (commit !== undefined) {
     const { compareAgainst } = await import('./against.ts')
     const comparisons = await compareAgainst({ commit, group, entries, pairs: Number(pairs) })
@@ -89,16 +89,16 @@ async function main(args: string[]): Promise<void> {
   } else {
     for (const entry of entries) {
       report(`${entry.names.join(', ')} …`)
-      figures.push(...(await takeFigures(await entry.load(), (line) => report(`  ${line}`))))
+      measurements.push(...(await takeMeasurements(await entry.load(), (line) => report(`  ${line}`))))
     }
-    const shown = figures.filter(({ name }) => names.length === 0 || names.includes(name))
+    const shown = measurements.filter(({ name }) => names.length === 0 || names.includes(name))
     console.log(json ? asJson(shown) : asTable(shown))
   }
   const load = loadavg().map((mean) => mean.toFixed(1))
   const taken = (host.share() * 100).toFixed(0)
   report(`on ${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}, steal time ${taken} %`)
   report(`load ${load.join(' ')}, Node ${process.version}`)
-  if (figures.some(({ value }) => value === undefined)) process.exitCode = 1
+  if (measurements.some(({ value }) => value === undefined)) process.exitCode = 1
 }
 
 await main(process.argv.slice(2)).catch((error: Error) => {

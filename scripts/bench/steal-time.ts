@@ -1,5 +1,5 @@
 /**
- * Measures steal time: CPU time that the host of a virtual machine did not give it. Figures from busy moments of the
+ * Measures steal time: CPU time that the host of a virtual machine did not give it. Measurements from busy moments of the
  * host mean little.
  */
 import { existsSync, readFileSync } from 'node:fs'

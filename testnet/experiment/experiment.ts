@@ -23,7 +23,7 @@ export interface Experiment {
   cells: ReadonlyArray<{ cell: Cell; scenario: Scenario; data: readonly DataFile[] }>
   seeds: readonly number[]
   workers: number
-  /** Edition of the figures. Default: the current one. */
+  /** Edition of the metrics. Default: the current one. */
   edition?: Edition
   /** Only this part of the runs is done here. Default: all. */
   part?: Part
@@ -138,7 +138,7 @@ export function resultOf(
   const outcomes = finished
     .map((outcome) => ({ ...outcome, rep: seeds.indexOf(outcome.seed) }))
     .toSorted((a, b) => a.cell - b.cell || a.rep - b.rep)
-  const figures = summarize(
+  const measurements = summarize(
     read.file,
     cells.map(({ cell }) => cell),
     outcomes,
@@ -147,7 +147,7 @@ export function resultOf(
     edition
   )
   const scenarios = cells.map(({ scenario }) => scenario)
-  const summary = { ...figures, warnings: warningsOf(scenarios, figures, outcomes, edition) }
+  const summary = { ...measurements, warnings: warningsOf(scenarios, measurements, outcomes, edition) }
   return { summary, outcomes, wallMs }
 }
 

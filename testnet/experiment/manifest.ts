@@ -52,7 +52,7 @@ export interface ManifestCell {
  */
 export interface Manifest {
   format: typeof MANIFEST_FORMAT
-  /** Edition of the figures. The first has no name. */
+  /** Edition of the metrics. The first has no name. */
   edition?: Edition
   name: string
   partial: boolean
@@ -141,7 +141,7 @@ export function makeManifest(parts: ManifestParts): Manifest {
   }
 }
 
-/** The edition of a result's figures. */
+/** The edition of a result's metrics. */
 export function editionOf({ edition = 1 }: Pick<Manifest, 'edition'>): Edition {
   return edition
 }

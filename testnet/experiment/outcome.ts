@@ -15,7 +15,7 @@ export interface RunTask {
   folder: string
   /** Memory that the run may use. Default: what the machine has free. */
   memoryBytes?: number
-  /** Edition of the figures. Default: the current one. */
+  /** Edition of the metrics. Default: the current one. */
   edition?: Edition
   /** Ends the run at this virtual time. */
   untilMs?: number

@@ -1,4 +1,4 @@
-/** Scenarios of every release so far give the traces that they gave then, and results their figures: both can be made again. */
+/** The scenarios of every release still give the same traces, and its results the same metrics. */
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import test from 'ava'
@@ -21,7 +21,7 @@ for (const line of lines) {
   })
 }
 
-test('the files of a result from before the editions of figures are made again, byte by byte', async (t) => {
+test('the files of a result from before the editions of metrics are made again, byte by byte', async (t) => {
   const { manifest, read, cells } = readManifest(new URL('released/first-edition.json', import.meta.url).pathname)
   const experiment = { ...planExperiment(read, cells, manifest.seeds, 1), edition: editionOf(manifest) }
   const texts = resultTexts(experiment, await runExperiment(experiment))

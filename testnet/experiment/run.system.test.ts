@@ -68,13 +68,13 @@ test.serial(
     )
     t.is(new Set(a.runs.map(({ traceHash }) => traceHash)).size, 3)
     const page = readFileSync(join(folder, 'one', 'report.html'), 'utf8')
-    const figures = readdirSync(join(folder, 'one', 'figures'))
+    const plots = readdirSync(join(folder, 'one', 'figures'))
     t.is(
       readFileSync(join(folder, 'one', 'figures', 'figures.tex'), 'utf8').split('\\caption{').length,
       page.split('<svg').length
     )
     for (const kind of ['.svg', '.pdf'])
-      t.is(figures.filter((file) => file.endsWith(kind)).length, page.split('<svg').length - 1)
+      t.is(plots.filter((file) => file.endsWith(kind)).length, page.split('<svg').length - 1)
     t.notRegex(page, /<script|<link|src=|url\(/)
     t.true((page.match(/<svg /g)?.length ?? 0) > 8)
     const verified = await sim(['verify', 'one/manifest.json'])

@@ -4,7 +4,7 @@ import type { Cell } from './cells.ts'
 import { compareCells } from './difference.ts'
 import type { RunOutcome } from './outcome.ts'
 import { ScenarioSchema } from './schema.ts'
-import { type Figures, summarize, unmeasuredSeries } from './summary.ts'
+import { type Measurements, summarize, unmeasuredSeries } from './summary.ts'
 import { withInterval } from './table.ts'
 import { metricsCsvLines } from './metrics-csv.ts'
 
@@ -56,9 +56,9 @@ function outcome(rep: number, latency: number, success: number | null, more: Par
   return { cell: 0, rep, seed: rep + 7, metrics, ...rest, ...more }
 }
 
-const summary = (outcomes: RunOutcome[], planned = outcomes.length): Figures =>
+const summary = (outcomes: RunOutcome[], planned = outcomes.length): Measurements =>
   summarize({ name: 'x' }, [cell], outcomes, planned, () => 1000)
-const row = ({ cells }: Figures, metric: string, statistic: string) =>
+const row = ({ cells }: Measurements, metric: string, statistic: string) =>
   cells[0]?.rows.find((each) => each.metric === metric && each.statistic === statistic)
 
 test("means have Student's t interval over runs, and means of series are those of the measured phase", (t) => {
@@ -100,7 +100,7 @@ test('a ratio that is 1 in all runs has a bound that follows from the number of 
 
 test('a series without a value in the measured phase is named', (t) => {
   const outcomes = [outcome(0, 10, 1), outcome(1, 12, 1)]
-  const from = (ms: number): Figures => summarize({ name: 'x' }, [cell], outcomes, 2, () => ms)
+  const from = (ms: number): Measurements => summarize({ name: 'x' }, [cell], outcomes, 2, () => ms)
   t.deepEqual(unmeasuredSeries(from(2000), outcomes), [])
   t.deepEqual(unmeasuredSeries(from(2001), outcomes), ['nodes_online'])
   t.deepEqual(unmeasuredSeries(from(2001), [outcome(0, 10, 1, { partial: true })]), [])

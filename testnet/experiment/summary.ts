@@ -37,7 +37,7 @@ export interface SummaryCell {
 /**
  * What the runs measured. Nothing in it depends on the machine, so that the same runs give the same text everywhere.
  */
-export interface Figures {
+export interface Measurements {
   format: typeof SUMMARY_FORMAT
   name: string
   description: string
@@ -51,8 +51,8 @@ export interface Figures {
 }
 
 /** Content of `summary.json`. */
-export interface Summary extends Figures {
-  /** What could mislead a reader of the figures. */
+export interface Summary extends Measurements {
+  /** What could mislead a reader of the metrics. */
   warnings: string[]
 }
 
@@ -69,7 +69,7 @@ export function runValues(metrics: MetricValues, measuredFromMs: number): Scalar
 }
 
 /** Names of series that have no value in the measured phase, so that no table shows them. Stopped runs do not count. */
-export function unmeasuredSeries({ cells }: Figures, outcomes: readonly RunOutcome[]): string[] {
+export function unmeasuredSeries({ cells }: Measurements, outcomes: readonly RunOutcome[]): string[] {
   const shown = new Map(cells.map(({ cell, rows }) => [cell, new Set(rows.map(({ metric }) => metric))]))
   const missing = outcomes
     .filter(({ partial }) => !partial)
@@ -102,7 +102,7 @@ export function summarize(
   planned: number,
   measuredFromMs: (cell: Cell) => number,
   edition = EDITION
-): Figures {
+): Measurements {
   const stopped = outcomes.some(({ partial }) => partial)
   return {
     format: SUMMARY_FORMAT,

@@ -5,7 +5,7 @@ import { metricOf } from '../sim/metrics/metrics.ts'
 import { formatNumber } from './format.ts'
 import { cellName } from './cells.ts'
 import { LEAST_RUNS } from './estimate.ts'
-import type { Figures, SummaryCell, SummaryRow } from './summary.ts'
+import type { Measurements, SummaryCell, SummaryRow } from './summary.ts'
 
 /** Up to this many cells are columns. More cells are lines. */
 const MAX_COLUMNS = 4
@@ -60,7 +60,7 @@ export function intervalName(runs: number): string {
  * A table of means with 95 % t intervals. One cell has a line for each metric, several cells have one for each
  * statistic.
  */
-export function summaryTable(sink: TableSink, { cells }: Figures): string {
+export function summaryTable(sink: TableSink, { cells }: Measurements): string {
   const [only] = cells
   if (only !== undefined && cells.length === 1) return cellTable(sink, only)
   const keys = [

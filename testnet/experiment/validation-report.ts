@@ -72,7 +72,7 @@ export function mergedRows(before: readonly TimedRow[], now: readonly TimedRow[]
 }
 
 /**
- * The page as Markdown: a table of all rows, then each row with its figures.
+ * The page as Markdown: a table of all rows, then each row with its measurements.
  * @param manifestFile name of the manifest beside it
  */
 export function validationPage(manifest: ValidationManifest, manifestFile: string): string {

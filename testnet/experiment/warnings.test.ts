@@ -43,7 +43,7 @@ test('runs that share the churn of a short trace give a warning, which says by h
 
 test('a warning that several cells have is given once, and there is none before a run has finished', (t) => {
   const scenarios = [withJobs(0, 'exponential'), withJobs(0, 'exponential')]
-  const figures = summarize({ name: 'x' }, [], [], 2, () => 0)
-  t.deepEqual(warningsOf(scenarios, figures, []), [])
-  t.is(warningsOf(scenarios, { ...figures, runs: { planned: 2, finished: 2 } }, []).length, 1)
+  const measurements = summarize({ name: 'x' }, [], [], 2, () => 0)
+  t.deepEqual(warningsOf(scenarios, measurements, []), [])
+  t.is(warningsOf(scenarios, { ...measurements, runs: { planned: 2, finished: 2 } }, []).length, 1)
 })

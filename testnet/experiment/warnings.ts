@@ -1,5 +1,5 @@
 /**
- * Warnings about results that could be misread: metrics without a value, and figures that come from short jobs alone.
+ * Warnings about results that could be misread: metrics without a value, and values that come from short jobs alone.
  * Their text is a part of summary.json, and `sim verify` compares the hash of that file. Keep it, so that old results
  * can be verified.
  */
@@ -7,7 +7,7 @@ import { formatSpan } from './format.ts'
 import { EDITION } from '../sim/edition.ts'
 import { durationMs, measuredFromMs, type Scenario } from '../sim/scenario/scenario.ts'
 import type { RunOutcome } from './outcome.ts'
-import { type Figures, unmeasuredSeries } from './summary.ts'
+import { type Measurements, unmeasuredSeries } from './summary.ts'
 
 /** If jobs differ in length, 99 % of them are shorter than this many times their mean. */
 const LONGEST_JOB_MEANS = 6
@@ -15,14 +15,14 @@ const LONGEST_JOB_MEANS = 6
 /** The warnings of all cells, each once. */
 export function warningsOf(
   scenarios: readonly Scenario[],
-  figures: Figures,
+  measurements: Measurements,
   outcomes: readonly RunOutcome[],
   edition = EDITION
 ): string[] {
-  if (figures.runs.finished === 0) return []
-  const runs = figures.cells.reduce((most, { seeds }) => Math.max(most, seeds.length), 0)
+  if (measurements.runs.finished === 0) return []
+  const runs = measurements.cells.reduce((most, { seeds }) => Math.max(most, seeds.length), 0)
   const warnings = [
-    unmeasuredWarning(scenarios, figures, outcomes),
+    unmeasuredWarning(scenarios, measurements, outcomes),
     ...scenarios.map((scenario) => longJobsWarning(scenario, edition)),
     ...scenarios.flatMap((scenario) => shortTraceWarnings(scenario, runs))
   ]
@@ -32,11 +32,11 @@ export function warningsOf(
 /** Names metrics that people may miss in the table, because nothing was measured of them. */
 function unmeasuredWarning(
   scenarios: readonly Scenario[],
-  figures: Figures,
+  measurements: Measurements,
   outcomes: readonly RunOutcome[]
 ): string | undefined {
   const isUnprobed = scenarios.some(({ workload, phases }) => (workload.records?.probeEveryMs ?? 0) > phases.measureMs)
-  const names = [...(isUnprobed ? ['record_available'] : []), ...unmeasuredSeries(figures, outcomes)]
+  const names = [...(isUnprobed ? ['record_available'] : []), ...unmeasuredSeries(measurements, outcomes)]
   if (names.length === 0) return undefined
   return `no value in the measured phase: ${names.join(', ')}; measure for longer, or probe more often`
 }

@@ -1,4 +1,4 @@
-/** Figures and tables of a result for papers: `figures/figures.tex` and `tables.tex`, which need the package booktabs. */
+/** Plots and tables of a result for papers: `figures/figures.tex` and `tables.tex`, which need the package booktabs. */
 import { cellName } from '../experiment/cells.ts'
 import type { Summary, SummaryCell, SummaryRow } from '../experiment/summary.ts'
 import { intervalName, isHeadline, keyOf, nameOf, unitOf, withInterval } from '../experiment/table.ts'
@@ -22,7 +22,7 @@ export function latex(text: string): string {
   return text.replaceAll(/[\\~^±<>–·&%$#_{}]/g, (letter) => SPECIAL[letter] ?? `\\${letter}`)
 }
 
-/** A figure environment for each file. @param captions in the same order */
+/** The text of `figures.tex`: a LaTeX `figure` environment for each plot. @param captions in the same order */
 export function figuresTex(files: readonly string[], captions: readonly string[]): string {
   return files
     .map((file, index) => {

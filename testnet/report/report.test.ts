@@ -13,15 +13,15 @@ import { presencePlot } from './presence.ts'
 import { linear, logarithmic, timeline } from './scale.ts'
 import { STYLE } from './style.ts'
 import { lookOfSeries } from './theme.ts'
-import { figuresIn } from './figures.ts'
+import { plotsIn } from './plot-files.ts'
 import { drawing, element, label, pathOf } from './svg.ts'
 import { formatNumber, formatMoment, formatSpan, formatTick } from '../experiment/format.ts'
 
 test('each plot of a page becomes a file of its own, with a name that every system takes', (t) => {
   const page = `<p>${drawing('time / load <ms>', 1, 1)}</p>${drawing('time / load <ms>', 2, 2)}${drawing('…', 3, 3)}`
-  const figures = figuresIn(page)
-  t.deepEqual([...figures.keys()], ['time-load-ms.svg', 'time-load-ms-2.svg', 'figure.svg'])
-  t.is(figures.get('figure.svg'), drawing('…', 3, 3))
+  const plots = plotsIn(page)
+  t.deepEqual([...plots.keys()], ['time-load-ms.svg', 'time-load-ms-2.svg', 'figure.svg'])
+  t.is(plots.get('figure.svg'), drawing('…', 3, 3))
 })
 
 test('axes end at round numbers, with ticks there', (t) => {
@@ -215,8 +215,8 @@ test('the style sheet loads nothing, and has a dark theme', (t) => {
 
 test('tables and captions for LaTeX have no letters that it would read as commands', (t) => {
   t.is(latex('50 % of a_b & {c} ± 1 #2 $3 > 4'), '50 \\% of a\\_b \\& \\{c\\} $\\pm$ 1 \\#2 \\$3 $>$ 4')
-  const figures = figuresTex(['node-count.svg'], ['Nodes: 5 %'])
-  t.regex(figures, /\\includegraphics\[width=\\linewidth\]\{node-count\.pdf\}\n {2}\\caption\{Nodes: 5 \\%\}/)
+  const tex = figuresTex(['node-count.svg'], ['Nodes: 5 %'])
+  t.regex(tex, /\\includegraphics\[width=\\linewidth\]\{node-count\.pdf\}\n {2}\\caption\{Nodes: 5 \\%\}/)
 })
 
 test('a field of a heat map shows the interval of its value, if there is room', (t) => {

@@ -6,7 +6,7 @@ import { type Experiment, type ExperimentResult, resultTexts } from '../experime
 import { copyInputs, inputsOf } from '../experiment/inputs.ts'
 import { makeManifest, type ResultFile } from '../experiment/manifest.ts'
 import { moveEarlierResults } from '../experiment/out-folder.ts'
-import { captionsIn, figuresIn } from './figures.ts'
+import { captionsIn, plotsIn } from './plot-files.ts'
 import { figuresTex, tableTex } from './latex.ts'
 import { writeReport } from './report.ts'
 import { captionNote } from './subtitle.ts'
@@ -19,7 +19,7 @@ export interface Written {
 }
 
 /**
- * Writes summary.json, metrics.csv, report.html with its figures, and manifest.json, with copies of what the scenario reads.
+ * Writes summary.json, metrics.csv, report.html with its plots, and manifest.json, with copies of what the scenario reads.
  * @param goesOn the folder has an unfinished result of the same experiment, which is replaced
  */
 export async function writeExperiment(
@@ -47,18 +47,18 @@ export async function writeExperiment(
   const page = writeReport({ experiment, finished, manifest })
   writeFileSync(join(folder, 'report.html'), page)
   writeFileSync(join(folder, 'manifest.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
-  const figures = join(folder, 'figures')
-  mkdirSync(figures, { recursive: true })
-  const names = [...figuresIn(page).keys()]
-  writeFileSync(join(figures, 'figures.tex'), figuresTex(names, captionsIn(page)))
+  const plotFolder = join(folder, 'figures')
+  mkdirSync(plotFolder, { recursive: true })
+  const names = [...plotsIn(page).keys()]
+  writeFileSync(join(plotFolder, 'figures.tex'), figuresTex(names, captionsIn(page)))
   writeFileSync(join(folder, 'tables.tex'), tableTex(summary, captionNote(experiment)))
   const { PdfWriter } = await import('./pdf.ts')
   const pdfs = new PdfWriter()
-  const drawings = figuresIn(page)
-  pdfs.findFonts(drawings.values())
-  for (const [file, svg] of drawings) {
-    writeFileSync(join(figures, file), svg)
-    writeFileSync(join(figures, file.replace(/svg$/, 'pdf')), await pdfs.draw(svg))
+  const plots = plotsIn(page)
+  pdfs.findFonts(plots.values())
+  for (const [file, svg] of plots) {
+    writeFileSync(join(plotFolder, file), svg)
+    writeFileSync(join(plotFolder, file.replace(/svg$/, 'pdf')), await pdfs.draw(svg))
   }
   return { aside, missingLetters: [...pdfs.missing].join('') }
 }

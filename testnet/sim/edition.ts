@@ -1,6 +1,6 @@
 /**
- * Later versions correct figures and add new ones, while the traces stay the same. A manifest names the edition of its
- * figures, so that `sim verify` can work them out as they were.
+ * Later versions correct metrics and add new ones, while the traces stay the same. A manifest names the edition of its
+ * metrics, so that `sim verify` can work them out as they were.
  *
  * - Edition 1 has no name in its manifests. `gossip_latency` and `gossip_hops` also counted nodes that came back after a
  *   message was published, intervals began with two runs, and jobs of equal length were called short ones.

@@ -16,8 +16,8 @@ async function run(publics: number, home: Partial<NodeClass>, workload: Workload
   ]
   const phases = { initMs: MINUTE_MS, transitionMs: MINUTE_MS, measureMs: 10 * MINUTE_MS }
   const { metrics, violations } = await simulate(testScenario(1, { population, workload, phases }), 1)
-  const figures: Record<string, unknown> = { ...metrics.counters, ...metrics.ratios, violations }
-  return figures
+  const values: Record<string, unknown> = { ...metrics.counters, ...metrics.ratios, violations }
+  return values
 }
 
 test('gossip reaches nodes behind routers over relays, and nobody if there is none', async (t) => {

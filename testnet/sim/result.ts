@@ -25,7 +25,7 @@ export interface SimulateOptions {
   modules?: LoadedModules
   /** Replaces the schedule that the scenario's churn draws. It has as many places as the scenario has nodes. */
   schedule?: Schedule
-  /** Edition of the figures. @default the current one */
+  /** Edition of the metrics. @default the current one */
   edition?: Edition
   /** Called about every 200,000 events, and at the end. */
   onProgress?: (nowMs: number, endMs: number, events: number) => void

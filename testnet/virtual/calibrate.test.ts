@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { durationMs, nodeCount } from '../sim/scenario/scenario.ts'
-import type { LevelFigure } from '../sim/validate/check.ts'
+import type { LevelMetric } from '../sim/validate/check.ts'
 import { outsideTolerance, packageVersions } from './calibrate.ts'
 import { calibrationScenario } from './calibration-scenario.ts'
 import type { Calibration } from '../cli/sim/calibrate.ts'
@@ -11,7 +11,7 @@ import { fromJson, toJson } from './json.ts'
 const FILE = new URL('../sim/calibration.json', import.meta.url)
 
 test('a row is outside its tolerance if its difference is too large or unknown; rows without a tolerance never are', (t) => {
-  const row = (difference: number | null, tolerance?: number): LevelFigure => ({
+  const row = (difference: number | null, tolerance?: number): LevelMetric => ({
     ...{ figure: 'x', unit: '1', ours: 1, theirs: 1, difference },
     ...(tolerance === undefined ? {} : { tolerance })
   })

@@ -9,7 +9,7 @@ import { KadPart } from '../sim/kad/part.ts'
 import type { MetricValues } from '../sim/metrics/values.ts'
 import { simulate } from '../sim/run.ts'
 import { nodeCount, type Scenario } from '../sim/scenario/scenario.ts'
-import type { LevelFigure, Levels } from '../sim/validate/check.ts'
+import type { LevelMetric, Levels } from '../sim/validate/check.ts'
 import { calibrationScenario, type CalibrationPhases, PHASES } from './calibration-scenario.ts'
 import { runProcesses, whyNoProcesses } from './processes.ts'
 import type { VirtualResult } from './result.ts'
@@ -26,7 +26,7 @@ export interface Comparison {
   phases: CalibrationPhases
   /** Parameters of the models that were taken from the real nodes, besides the constants of the packages. */
   fitted: Record<string, number>
-  rows: LevelFigure[]
+  rows: LevelMetric[]
 }
 
 /** Options of a comparison. */
@@ -38,15 +38,15 @@ export interface CompareOptions {
   onProgress?: (part: number, what: string) => void
 }
 
-const FIGURES: ReadonlyArray<{ figure: string; unit: string; of: (values: Measured) => number | null }> = [
-  { figure: 'lookup_rpcs mean', unit: 'requests', of: (values) => distributionValue(values, 'lookup_rpcs', 'mean') },
-  { figure: 'gossip copies per node', unit: 'copies', of: copiesPerNode },
-  { figure: 'gossip_latency p50', unit: 'ms', of: (values) => distributionValue(values, 'gossip_latency', 'p50') },
-  { figure: 'gossip_latency p99', unit: 'ms', of: (values) => distributionValue(values, 'gossip_latency', 'p99') },
-  { figure: 'gossip_delivery', unit: '1', of: ({ metrics }) => metrics.ratios['gossip_delivery'] ?? null },
-  { figure: 'mesh_degree mean', unit: 'peers', of: (values) => distributionValue(values, 'mesh_degree', 'mean') },
-  { figure: 'lookup_latency p50', unit: 'ms', of: (values) => distributionValue(values, 'lookup_latency', 'p50') },
-  { figure: 'lookup_latency p90', unit: 'ms', of: (values) => distributionValue(values, 'lookup_latency', 'p90') }
+const METRICS: ReadonlyArray<{ name: string; unit: string; of: (values: Measured) => number | null }> = [
+  { name: 'lookup_rpcs mean', unit: 'requests', of: (values) => distributionValue(values, 'lookup_rpcs', 'mean') },
+  { name: 'gossip copies per node', unit: 'copies', of: copiesPerNode },
+  { name: 'gossip_latency p50', unit: 'ms', of: (values) => distributionValue(values, 'gossip_latency', 'p50') },
+  { name: 'gossip_latency p99', unit: 'ms', of: (values) => distributionValue(values, 'gossip_latency', 'p99') },
+  { name: 'gossip_delivery', unit: '1', of: ({ metrics }) => metrics.ratios['gossip_delivery'] ?? null },
+  { name: 'mesh_degree mean', unit: 'peers', of: (values) => distributionValue(values, 'mesh_degree', 'mean') },
+  { name: 'lookup_latency p50', unit: 'ms', of: (values) => distributionValue(values, 'lookup_latency', 'p50') },
+  { name: 'lookup_latency p90', unit: 'ms', of: (values) => distributionValue(values, 'lookup_latency', 'p90') }
 ]
 
 /** Row V18 of the validation: how much S may differ from R. */
@@ -118,7 +118,7 @@ export async function compareProcesses(options: CompareOptions): Promise<Compari
 }
 
 /** Rows whose difference exceeds their tolerance or is unknown. */
-export function outsideTolerance(rows: readonly LevelFigure[]): LevelFigure[] {
+export function outsideTolerance(rows: readonly LevelMetric[]): LevelMetric[] {
   return rows.filter(
     ({ tolerance, difference }) =>
       tolerance !== undefined && !(difference !== null && Math.abs(difference) <= tolerance)
@@ -159,12 +159,12 @@ function withConnections(scenario: Scenario, { connections = 20 }: Record<string
 }
 
 /** Compares the means over the seeds. */
-function rowsOf(ours: Measured[], theirs: Measured[], tolerances: Readonly<Record<string, number>>): LevelFigure[] {
-  return FIGURES.map(({ figure, unit, of }) => {
+function rowsOf(ours: Measured[], theirs: Measured[], tolerances: Readonly<Record<string, number>>): LevelMetric[] {
+  return METRICS.map(({ name, unit, of }) => {
     const [a, b] = [meanOf(ours.map(of)), meanOf(theirs.map(of))]
     const difference = a === null || b === null || b === 0 ? null : a / b - 1
-    const tolerance = tolerances[figure]
-    return { figure, unit, ours: a, theirs: b, difference, ...(tolerance === undefined ? {} : { tolerance }) }
+    const tolerance = tolerances[name]
+    return { figure: name, unit, ours: a, theirs: b, difference, ...(tolerance === undefined ? {} : { tolerance }) }
   })
 }
 

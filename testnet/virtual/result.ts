@@ -51,7 +51,7 @@ export class VirtualError extends SwarmError {
   }
 }
 
-/** The machine is too busy for real time. Nothing was measured, so this counts neither for nor against a figure. */
+/** The machine is too busy for real time. Nothing was measured, so this counts neither for nor against a measurement. */
 export class BusyError extends VirtualError {
   constructor(message: string, options?: ErrorOptions) {
     super(message, { ...options, code: NOT_MEASURED })

@@ -38,7 +38,7 @@ export interface Expense {
   paidMicro?: number
 }
 
-/** The node's current figure for an expense: its worst-case cost, or its final cost if `isOver`. */
+/** The node's current amount for an expense: its worst-case cost, or its final cost if `isOver`. */
 export type CostOf = (expense: Expense) => Promise<{ micro: number; isOver: boolean; delayMs?: number }>
 
 export interface SpendingOptions {

@@ -19,7 +19,7 @@ const pairTo = (peer: string, rttMs: number): PairView => ({
   candidates: [{ kind: 'public', address: '203.0.113.7', port: 51820, rttMs }]
 })
 
-test('of what members say, each new way and the last figures are kept for later, and nothing about strangers', async (t) => {
+test('each new path and the last metrics that members report are stored, and nothing about strangers', async (t) => {
   const written: LogEvent[] = []
   const ended = Promise.withResolvers<void>()
   let onEvent = (_: LogEvent): void => {}

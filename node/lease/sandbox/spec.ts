@@ -288,7 +288,7 @@ export const NO_WORKER_AHEAD: Readonly<Record<string, string>> = { RAY_enable_wo
  * ahead: it would take half a second of a core just when the command starts, and the command is seldom a Ray driver. If
  * it is one, a worker starts when it connects. Ray's processes also check on themselves less often, because ranks wait
  * for each other at every step, so whatever takes a core from one of them delays all. In return the output of new
- * workers comes up to half a second later, and the dashboard updates a member's figures only every 10 s.
+ * workers comes up to half a second later, and the dashboard updates a member's metrics only every 10 s.
  */
 export const RANKS_ENVIRONMENT: Readonly<Record<string, string>> = {
   ...NO_WORKER_AHEAD,

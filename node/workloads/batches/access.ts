@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Changes } from '../../core/changes.ts'
 import { errorBody, type Refusal } from '../base/api-errors.ts'
 import { isFull } from '../base/replicas/connections.ts'
-import type { Figures } from '../serving/metrics.ts'
+import type { ServiceMetrics } from '../serving/metrics.ts'
 import type { Guest, Tokens } from '../serving/guest.ts'
 import { costOf } from '../serving/gateway/api-paths.ts'
 import { eachPart } from '../serving/gateway/each-part.ts'
@@ -32,7 +32,7 @@ export interface AccessOptions {
   orphans: Pick<ShownBatches, 'join'>
   /** Rejects if the batch's file belongs to a dataset that this replica may not get. */
   checkRules: (job: string) => Promise<void>
-  figures: Figures
+  metrics: ServiceMetrics
   view: () => BatchView
   /** Aborts when the batch ends. */
   signal: AbortSignal
@@ -142,9 +142,9 @@ export class Access implements Way {
     body: Buffer,
     signal: AbortSignal
   ): Promise<LineAnswer> {
-    const { path, model, guest, figures } = this.#options
+    const { path, model, guest, metrics } = this.#options
     const shown = models.includes(model) ? model : (models[0] ?? name)
-    const followed = figures.begin(name, shown, guest?.record.name ?? '')
+    const followed = metrics.begin(name, shown, guest?.record.name ?? '')
     const [own] = backend.models
     const asked =
       own === undefined || backend.models.includes(model) ? body : withMember(body, 'model', JSON.stringify(own))

@@ -8,7 +8,7 @@ import type { WorkloadFolder } from '../base/workload-folder.ts'
 import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import type { Refusal } from '../base/api-errors.ts'
-import type { Figures } from '../serving/metrics.ts'
+import type { ServiceMetrics } from '../serving/metrics.ts'
 import type { Guest } from '../serving/guest.ts'
 import type { Served } from '../serving/gateway/target.ts'
 import type { ShownBatches } from '../serving/shown-batches.ts'
@@ -34,7 +34,7 @@ export interface BatchParts {
   find: (model: string, guest: Guest | undefined) => Served | Refusal
   /** Shows batches whose service was stopped. */
   orphans: Pick<ShownBatches, 'join'>
-  figures: () => Promise<Figures>
+  metrics: () => Promise<ServiceMetrics>
   /** Undefined if the key was removed. */
   guest: (owner: string) => Promise<Guest | undefined>
 }
@@ -155,12 +155,12 @@ export class BatchRun implements Workload {
   }
 
   async #answer(guest: Guest | undefined): Promise<void> {
-    const { files, find, figures, orphans } = this.#parts
+    const { files, find, metrics, orphans } = this.#parts
     const { id, endpoint, model: asked, input_file_id: file } = this.batch
     const { signal } = this.#over
     const model = asked ?? ''
     const access = new Access({
-      ...{ path: endpoint, model, guest, signal, orphans, figures: await figures() },
+      ...{ path: endpoint, model, guest, signal, orphans, metrics: await metrics() },
       // A guest must not learn which files this node's datasets have.
       checkRules: async (job) => (guest === undefined ? await this.#parts.admit(job, [files.path(file)]) : undefined),
       find: () => {

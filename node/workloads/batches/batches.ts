@@ -36,7 +36,7 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
         const found = findTarget('/v1/', { model }, servicesFor(guest, services.served()))
         return 'status' in found ? found : found.served
       },
-      figures: async () => await services.address.figures(),
+      metrics: async () => await services.address.metrics(),
       guest: async (owner) => await services.address.keys.withDigest(owner)
     }
     files.keepFor(async (file) => {

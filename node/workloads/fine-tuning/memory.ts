@@ -1,4 +1,4 @@
-/** Estimates the memory that `program/` needs to train a model. The figures are calculated, not measured on GPUs. */
+/** Estimates the memory that `program/` needs to train a model. The sizes are calculated, not measured on GPUs. */
 import { readFileSync } from 'node:fs'
 import type { Split } from '../../../protocol/fit/split.ts'
 import type { KnownModel } from '../../files/models/known-model.ts'

@@ -12,7 +12,7 @@ import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { Queue } from '../../core/queues.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
-import type { FigureRow, Figures } from './metrics.ts'
+import type { MetricsRow, ServiceMetrics } from './metrics.ts'
 import type { Callers } from './gateway/callers.ts'
 import { type ApiRoute, Gateway } from './gateway/gateway.ts'
 import { Keys } from './keys.ts'
@@ -57,7 +57,7 @@ export class ServiceAddress {
   #paused = Promise.resolve()
   #isClosed = false
   /** They outlast a pause. Undefined before the first request could come. */
-  #figures: Figures | undefined
+  #metrics: ServiceMetrics | undefined
 
   constructor(options: ServiceAddressOptions) {
     this.#options = options
@@ -80,14 +80,14 @@ export class ServiceAddress {
   }
 
   /** Counts requests that come by another way than the address. */
-  async figures(): Promise<Figures> {
+  async metrics(): Promise<ServiceMetrics> {
     await this.#open()
-    return this.#figures as Figures
+    return this.#metrics as ServiceMetrics
   }
 
-  /** What requests to a service took, since this node has started. */
-  async figuresOf(service: string): Promise<FigureRow[]> {
-    return (await this.#figures?.of(service)) ?? []
+  /** A service's request metrics since this node started. */
+  async metricsOf(service: string): Promise<MetricsRow[]> {
+    return (await this.#metrics?.of(service)) ?? []
   }
 
   /** Lets a node in that has an invitation, and returns what takes its connection. */
@@ -146,7 +146,7 @@ export class ServiceAddress {
     await this.#paused
     const { services, webOrigins, isOwnerOnly } = this.#options
     // Most nodes have no service, and do without the Prometheus client (5 MiB).
-    this.#figures ??= new (await import('./metrics.ts')).Figures()
+    this.#metrics ??= new (await import('./metrics.ts')).ServiceMetrics()
     const known = (await this.#file.read()) ?? { port: 0, key: `swarm-${randomBytes(24).toString('base64url')}` }
     const gateway = new Gateway({
       services,
@@ -154,7 +154,7 @@ export class ServiceAddress {
       keys: this.keys,
       isOwnerOnly,
       routes: this.#routes,
-      figures: this.#figures,
+      metrics: this.#metrics,
       webOrigins
     })
     const access = { ...known, port: await gateway.listen(known.port) }

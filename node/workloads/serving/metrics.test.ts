@@ -1,6 +1,6 @@
 import test from 'ava'
 import { openAiEngine, WORDS } from './_engine.ts'
-import { Figures } from './metrics.ts'
+import { ServiceMetrics } from './metrics.ts'
 import { setUp, until } from './_set-up.ts'
 
 test('requests, tokens and times are counted by model, key and replica, under the names of vLLM, for the owner alone', async (t) => {
@@ -24,27 +24,27 @@ test('requests, tokens and times are counted by model, key and replica, under th
     `vllm:num_requests_running{${labels}} 0`
   ])
     t.true(text.includes(`${line}\n`), `${line}\n${text}`)
-  const { figures = [] } = await services.view('chat')
+  const { figures: metrics = [] } = await services.view('chat')
   t.like(
-    figures.find((row) => row.key === 'anna' && row.replica === 'j-1'),
+    metrics.find((row) => row.key === 'anna' && row.replica === 'j-1'),
     { model: 'tiny-llm', requests: 1, running: 0, promptTokens: 7, completionTokens: WORDS.length }
   )
   t.like(
-    figures.find((row) => row.key === undefined && row.replica === 'j-1'),
+    metrics.find((row) => row.key === undefined && row.replica === 'j-1'),
     { requests: 1, promptTokens: 7, completionTokens: WORDS.length }
   )
 })
 
-test('figures of replicas that ended long ago are forgotten, but not while they still answer', async (t) => {
-  const figures = new Figures()
+test('metrics of replicas that ended long ago are forgotten, but not while they still answer', async (t) => {
+  const metrics = new ServiceMetrics()
   const ask = (replica: number) => {
-    const request = figures.begin('chat', 'tiny-llm', '')
+    const request = metrics.begin('chat', 'tiny-llm', '')
     request.sentTo(`j-${replica}`)
     return request
   }
   const long = ask(0)
   for (let replica = 1; replica <= 2100; replica++) ask(replica).end('stop', { prompt: 1, completion: 1 })
-  const replicas = (await figures.of('chat')).flatMap(({ replica, running }) =>
+  const replicas = (await metrics.of('chat')).flatMap(({ replica, running }) =>
     replica === undefined ? [] : [{ replica, running }]
   )
   t.is(replicas.length, 2000)

@@ -1,12 +1,12 @@
 /**
- * What requests to services took, under the names that vLLM's own metrics have, so that its dashboards show them. vLLM counts for
- * one engine. Here each figure also has its service, replica and key.
+ * Request metrics of services. They have vLLM's names, so that its dashboards show them. vLLM counts for one engine,
+ * while here each metric also has labels for the service, replica and key.
  */
 import type * as z from 'zod'
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { Tokens } from './guest.ts'
 import { given } from '../../core/given.ts'
-import type { FigureSchema } from './schema.ts'
+import type { MetricsRowSchema } from './schema.ts'
 
 const LABELS = ['model_name', 'service', 'replica', 'key'] as const
 type Label = (typeof LABELS)[number]
@@ -16,14 +16,14 @@ type Labels = Record<Label, string>
 const FIRST_TOKEN_S = [0.001, 0.005, 0.01, 0.02, 0.04, 0.06, 0.08, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 20, 40, 80]
 const TOKEN_S = [0.01, 0.025, 0.05, 0.075, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 20, 40, 80]
 const REQUEST_S = [0.3, 0.5, 0.8, 1, 1.5, 2, 2.5, 5, 10, 15, 20, 30, 40, 50, 60, 120, 240, 480, 960, 1920, 7680]
-/** So many replicas, keys and models have figures together (about 5 kB for each). Those that were used longest ago go first. */
+/** The most label sets that have metrics (about 5 kB each). The least recently used are evicted first. */
 const MAX_KNOWN = 2000
 
 /** How a request ended, in the words of vLLM: whole, left by its client, or broken. */
 export type FinishedReason = 'stop' | 'abort' | 'error'
 
 /** Follows one request. */
-export interface RequestFigures {
+export interface RequestMetrics {
   /** A replica gets it, maybe after another one has failed. */
   sentTo: (replica: string) => void
   /** A part of a stream has come. */
@@ -32,12 +32,12 @@ export interface RequestFigures {
 }
 
 /** The metrics of one key at one replica. Means cover all requests since the node started. */
-export type FigureRow = z.infer<typeof FigureSchema>
+export type MetricsRow = z.infer<typeof MetricsRowSchema>
 
 /** How many requests there are at the moment with the same labels. */
 type Known = Map<string, { labels: Labels; count: number }>
 
-export class Figures {
+export class ServiceMetrics {
   readonly #registry = new Registry()
   /** The labels that there are. The least recently used are the first ones. */
   readonly #running: Known = new Map()
@@ -73,7 +73,7 @@ export class Figures {
   )
 
   /** Counts a request. @param key whose it is: '' for programs of this machine */
-  begin(service: string, model: string, key: string): RequestFigures {
+  begin(service: string, model: string, key: string): RequestMetrics {
     const beganAt = performance.now()
     const since = (at: number): number => (at - beganAt) / 1000
     let labels: Labels = { model_name: model, service, replica: '', key }
@@ -117,7 +117,7 @@ export class Figures {
     return { type: this.#registry.contentType, text: await this.#registry.metrics() }
   }
 
-  async of(service: string): Promise<FigureRow[]> {
+  async of(service: string): Promise<MetricsRow[]> {
     const sums = new Map<string, { labels: Labels; values: Record<string, number> }>()
     for (const metric of this.#registry.getMetricsAsArray() as unknown as Array<Gauge<Label>>) {
       const { name, values } = await metric.get()
@@ -177,7 +177,7 @@ function idOf(labels: Labels): string {
   return LABELS.map((label) => labels[label]).join('\n')
 }
 
-function rowOf({ model_name: model, key, replica }: Labels, values: Record<string, number>): FigureRow {
+function rowOf({ model_name: model, key, replica }: Labels, values: Record<string, number>): MetricsRow {
   const valueOf = (name: string): number => values[`vllm:${name}`] ?? 0
   const meanOf = (name: string): number | undefined => {
     const count = valueOf(`${name}_count`)

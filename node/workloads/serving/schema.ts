@@ -13,7 +13,7 @@ export const BatchSchema = z.object({
   waits: z.string().optional().describe('the limit of its key that pauses it; it needs no replica meanwhile')
 })
 
-export const FigureSchema = z.object({
+export const MetricsRowSchema = z.object({
   model: z.string(),
   key: z.string().optional().describe('name of the API key; absent for local clients'),
   replica: z.string().optional().describe('its job; absent while requests wait for a replica'),
@@ -51,8 +51,9 @@ export const ServiceSchema = WorkloadSchema.extend({
     .describe('an update waits for capacity for an extra replica; `mayPause` lets it start'),
   replicas: z.array(ReplicaSchema),
   batches: z.array(BatchSchema).optional().describe('batches in progress'),
+  // Metrics. The field keeps this name because it is part of the public API.
   figures: z
-    .array(FigureSchema)
+    .array(MetricsRowSchema)
     .optional()
     .describe('request metrics since this node started, by model, key and replica; absent in lists and waits')
 })

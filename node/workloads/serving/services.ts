@@ -205,7 +205,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   /** @throws EntryError UNKNOWN */
   async view(name: string): Promise<ServiceView> {
-    return { ...(await this.#view(name)), figures: await this.address.figuresOf(name) }
+    return { ...(await this.#view(name)), figures: await this.address.metricsOf(name) }
   }
 
   async #view(name: string): Promise<ServiceView> {

@@ -39,7 +39,7 @@ async function withBrowser<T>(work: (browser: Browser) => Promise<T>): Promise<T
 }
 
 export const paintBench: Bench = {
-  figures: [
+  measurements: [
     { name: 'page_paint_over_empty_ms', unit: 'ms', goal: 100, better: 'less' },
     { name: 'page_compressed_kb', unit: 'kB', goal: 200, better: 'less' }
   ],
@@ -75,7 +75,9 @@ async function paintMs(page: Page, address: string): Promise<number> {
 }
 
 export const smoothBench: Bench = {
-  figures: [{ name: 'page_longest_task_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }],
+  measurements: [
+    { name: 'page_longest_task_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }
+  ],
   missing,
   run: async (report) =>
     await withBrowser(async (browser) => {
@@ -126,7 +128,7 @@ async function longestTaskMs(browser: Browser, page: Page, view: string): Promis
 }
 
 export const costBench: Bench = {
-  figures: [
+  measurements: [
     { name: 'page_node_cpu_pct', unit: '%', goal: 2, better: 'less' },
     { name: 'usage_history_cpu_pct', unit: '%', goal: 0.1, better: 'less' }
   ],

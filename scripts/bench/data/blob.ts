@@ -16,7 +16,7 @@ const MTU = 1420
 const PORT = 51822
 
 export const bench: Bench = {
-  figures: [{ name: 'blob_over_tcp', unit: 'ratio', goal: 0.8, better: 'more' }],
+  measurements: [{ name: 'blob_over_tcp', unit: 'ratio', goal: 0.8, better: 'more' }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []

@@ -17,7 +17,7 @@ const SHARD_BYTES = 100e6
 const SET = { url: 's3://lab/set' }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 's3_over_rclone', unit: 'ratio', goal: 1.2, better: 'less' },
     { name: 's3_over_rclone_unchecked', unit: 'ratio', better: 'less' }
   ],

@@ -1,6 +1,6 @@
 /**
  * `data_first_batch`, `data_second_run`: two members read a data set with Ray Data, as the example `data` does, from a
- * requester with a line of 10 MB/s. The first figure is the time until the program's first batch, divided by the time
+ * requester with an uplink of 10 MB/s. The first measurement is the time until the program's first batch, divided by the time
  * in which the lead gets the whole set. The second is the part of the bytes that a second run fetches again.
  */
 import { spawn } from 'node:child_process'
@@ -52,7 +52,7 @@ ray.get([wait.options(scheduling_strategy=member).remote('corpus') for member in
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'data_first_batch', unit: 'ratio', goal: 0.25, better: 'less' },
     { name: 'data_second_run', unit: 'ratio', goal: 0.01, better: 'less' }
   ],
@@ -63,15 +63,15 @@ export const bench: Bench = {
   run: async (report) => {
     await buildEnvironment(REQUIREMENTS, () => {})
     const world = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: MEMORY_MIB })
-    const figures: Record<string, number[]> = { data_first_batch: [], data_second_run: [] }
+    const runs: Record<string, number[]> = { data_first_batch: [], data_second_run: [] }
     try {
       await shape(world)
       for (let run = 1; run <= RUNS; run++) {
         const set = await makeSet(world, run)
         const [first, second] = [await readOnce(world, set), await readOnce(world, set)]
         const ratio = (first.batchAt - first.beganAt) / (first.endedAt - first.beganAt)
-        figures['data_first_batch']?.push(ratio)
-        figures['data_second_run']?.push(second.bytes / first.bytes)
+        runs['data_first_batch']?.push(ratio)
+        runs['data_second_run']?.push(second.bytes / first.bytes)
         const [batch, all] = [first.batchAt, first.endedAt].map((at) => ((at - first.beganAt) / 1000).toFixed(1))
         report(
           `run ${run} of ${RUNS}: first batch after ${batch} of ${all} s; second run ${second.bytes} of ${first.bytes} bytes`
@@ -80,7 +80,7 @@ export const bench: Bench = {
     } finally {
       await world.down()
     }
-    return figures
+    return runs
   }
 }
 

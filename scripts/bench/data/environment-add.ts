@@ -23,7 +23,7 @@ const ENOUGH_S = 3
 const JOB_TIMEOUT_MS = 15 * 60_000
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'environment_add_over_goal', unit: 'ratio', goal: 1, better: 'less' },
     { name: 'environment_add_s', unit: 's', better: 'less' },
     { name: 'environment_add_uv_s', unit: 's', better: 'less' }

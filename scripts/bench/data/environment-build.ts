@@ -14,7 +14,7 @@ const ROUNDS = 3
 const REQUIREMENT = `ray[tune]==${RAY_VERSION}`
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'environment_cold_over_pip', unit: 'ratio', goal: 0.25, better: 'less' },
     { name: 'environment_second_over_cold', unit: 'ratio', goal: 0.05, better: 'less' }
   ],

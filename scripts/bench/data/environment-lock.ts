@@ -28,7 +28,7 @@ const SWARM_RUN = [SWARM, 'run', '--yes', '--cpus', '1', '--memory', '2GB', '--'
 type Variables = Record<string, string>
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'lock_first_over_uv', unit: 'ratio', goal: 3, better: 'less' },
     { name: 'lock_imported_over_uv', unit: 'ratio', goal: 2, better: 'less' },
     { name: 'lock_repeat_more_s', unit: 's', goal: 0.3, better: 'less' }

@@ -2,7 +2,7 @@
  * `environment_warm_ms`: the time that a built environment adds to a job on two members, from the submission to the
  * program's first line. Jobs with and without a requirements file run in pairs, and the value is the median of the
  * pairs' differences. Jobs run without Ray, because the time in which two members start Ray on two cores varies by ten
- * times the figure. The environment is a small wheel, built before the first pair. A large one takes the same time,
+ * times the measurement. The environment is a small wheel, built before the first pair. A large one takes the same time,
  * since its folder is mounted and not copied.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -20,7 +20,7 @@ const PROVIDERS = 2
 const PAIRS = 41
 
 export const bench: Bench = {
-  figures: [{ name: 'environment_warm_ms', unit: 'ms', goal: 50, better: 'less' }],
+  measurements: [{ name: 'environment_warm_ms', unit: 'ms', goal: 50, better: 'less' }],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
     return (await whyNot()) || (await attachProblem())

@@ -15,7 +15,7 @@ const PAIRS = 7
 const PAUSE_MS = 2000
 
 export const bench: Bench = {
-  figures: [{ name: 'one_line_over_ssh', unit: 'ratio', better: 'less' }],
+  measurements: [{ name: 'one_line_over_ssh', unit: 'ratio', better: 'less' }],
   missing: async () => (await whyNot()) || (existsSync(SSHD) ? undefined : 'openssh-server'),
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()

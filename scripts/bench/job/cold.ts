@@ -52,7 +52,7 @@ interface Times {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'cold_answer_s', unit: 's', better: 'less' },
     { name: 'cold_exit_s', unit: 's', better: 'less' },
     { name: 'submit_answer_s', unit: 's', better: 'less' },
@@ -79,7 +79,7 @@ export const bench: Bench = {
 
 export const twoNodesBench: Bench = {
   ...bench,
-  figures: [
+  measurements: [
     { name: 'cold_two_exit_s', unit: 's', better: 'less' },
     { name: 'cold_two_exit_over_submit', unit: 'ratio', goal: 0.6, better: 'less' }
   ],

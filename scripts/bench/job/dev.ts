@@ -26,7 +26,7 @@ for line in sys.stdin:
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'dev_save_ms_p50', unit: 'ms', goal: 300, better: 'less' },
     { name: 'dev_save_ms_p95', unit: 'ms', goal: 300, better: 'less', pick: (runs) => quantile(runs, 0.95) }
   ],

@@ -8,7 +8,7 @@ import type { Bench } from '../bench.ts'
 const ROUNDS = 3
 
 export const bench: Bench = {
-  figures: [{ name: 'kubernetes_pool_start_more_s', unit: 's', goal: 10, better: 'less' }],
+  measurements: [{ name: 'kubernetes_pool_start_more_s', unit: 's', goal: 10, better: 'less' }],
   missing: () => kubernetesMissing().join(', ') || undefined,
   run: async (report) => {
     const cluster = await Kubernetes.start()

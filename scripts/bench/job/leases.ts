@@ -21,7 +21,7 @@ const RUNS = 40
 const WARM_UPS = 16
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'offer_to_commit_ms_p50', unit: 'ms', goal: 300, better: 'less' },
     { name: 'offer_to_commit_ms_p99', unit: 'ms', goal: 1500, better: 'less', pick: pickQuantile(0.99) },
     { name: 'grant_to_packet_ms_p99', unit: 'ms', goal: 100, better: 'less', pick: pickQuantile(0.99) }

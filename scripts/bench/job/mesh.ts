@@ -34,7 +34,7 @@ export interface Way {
 }
 
 export const bench: Bench = {
-  figures: [{ name: 'mesh_over_wireguard', unit: 'ratio', goal: 0.97, better: 'more' }],
+  measurements: [{ name: 'mesh_over_wireguard', unit: 'ratio', goal: 0.97, better: 'more' }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []

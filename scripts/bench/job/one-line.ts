@@ -15,7 +15,7 @@ const PAUSE_MS = 2000
 const FLAGS = { one_line_s: [], one_line_without_ray_s: ['--ray', 'none'] }
 
 export const bench: Bench = {
-  figures: [...Object.keys(FLAGS), 'status_s'].map((name) => ({ name, unit: 's', better: 'less' })),
+  measurements: [...Object.keys(FLAGS), 'status_s'].map((name) => ({ name, unit: 's', better: 'less' })),
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()

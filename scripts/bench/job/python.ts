@@ -1,6 +1,6 @@
 /**
  * `python_call_more_s`: how much longer a program in Python waits for an empty function on another machine than `swarm run`
- * takes for an empty script. Both take turns on one provider, and the figure is the difference of one turn.
+ * takes for an empty script. Both take turns on one provider, and the measurement is the difference of one turn.
  * `python_import_ms`: what `import swarm` adds to the start of Python, from the same program.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -32,7 +32,7 @@ print((imported - began) * 1000, time.perf_counter() - called)
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'python_call_more_s', unit: 's', goal: 0.5, better: 'less' },
     { name: 'python_import_ms', unit: 'ms', goal: 50, better: 'less' }
   ],

@@ -17,7 +17,7 @@ assert len(set(ray.get(tasks))) == 2
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'cold_userns_over_root', unit: 'ratio', goal: 1.2, better: 'less' },
     { name: 'cold_process_over_root', unit: 'ratio', goal: 1.2, better: 'less' }
   ],

@@ -46,7 +46,7 @@ interface Times {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'second_line_s', unit: 's', goal: 1.5, better: 'less' },
     { name: 'second_answer_s', unit: 's', goal: 4, better: 'less' },
     { name: 'second_line_over_plain', unit: 'ratio', goal: 1.1, better: 'less' },
@@ -59,7 +59,7 @@ export const bench: Bench = {
   run: async (report) => {
     const environment = (await findEnvironment()) as PythonEnvironment
     const world = await startBenchTestnet({ providers: 1, cpus: cpus().length, memoryMib: MEMORY_MIB })
-    const runs: Record<string, number[]> = Object.fromEntries(bench.figures.map(({ name }) => [name, []]))
+    const runs: Record<string, number[]> = Object.fromEntries(bench.measurements.map(({ name }) => [name, []]))
     try {
       const workDir = join(world.folder, 'program')
       mkdirSync(workDir)

@@ -10,7 +10,7 @@ const JOB = 'swarm run -y --gpus 1 --accept-claimed -- echo line | { read _; dat
 const AT_ZERO = 'while squeue -h | grep -q .; do sleep 1; done; sleep 5'
 
 export const bench: Bench = {
-  figures: [{ name: 'slurm_pool_start_more_s', unit: 's', goal: 10, better: 'less' }],
+  measurements: [{ name: 'slurm_pool_start_more_s', unit: 's', goal: 10, better: 'less' }],
   missing: () => slurmMissing().join(', ') || undefined,
   run: async (report) => {
     const cluster = await SlurmCluster.start()

@@ -32,7 +32,7 @@ interface Round {
 const missing: Bench['missing'] = async () => (await whyNot()) || undefined
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'small_files_s', unit: 's', better: 'less' },
     { name: 'small_files_over_tar', unit: 'ratio', goal: 5, better: 'less' }
   ],
@@ -47,7 +47,7 @@ export const bench: Bench = {
 }
 
 export const growthBench: Bench = {
-  figures: [
+  measurements: [
     { name: 'small_files_time_growth', unit: 'ratio', goal: GROWTH, better: 'less' },
     { name: 'small_files_memory_growth', unit: 'ratio', goal: GROWTH, better: 'less' }
   ],

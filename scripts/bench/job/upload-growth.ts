@@ -17,7 +17,7 @@ import type { Bench } from '../bench.ts'
 type Measured = Record<'packMs' | 'repackMs' | 'rebuildMs' | 'addedMib' | 'sentBytes', number>
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'upload_time_growth', unit: 'ratio', goal: 1, better: 'less' },
     { name: 'upload_memory_growth', unit: 'ratio', goal: 1, better: 'less' }
   ],

@@ -27,7 +27,7 @@ const TURNS = 4
 const UPLINK = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'edit_upload_kb', unit: 'kB', goal: 50, better: 'less' },
     { name: 'edit_line_s', unit: 's', better: 'less' },
     { name: 'edit_line_over_empty', unit: 'ratio', goal: 1.3, better: 'less' },

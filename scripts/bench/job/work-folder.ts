@@ -12,7 +12,7 @@ const FOLDERS = 200
 const FILES_IN_EACH = 100
 
 export const bench: Bench = {
-  figures: [{ name: 'work_folder_ms', unit: 'ms', goal: 20, better: 'less' }],
+  measurements: [{ name: 'work_folder_ms', unit: 'ms', goal: 20, better: 'less' }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     const [state, sent, logs] = [tempFolder(), tempFolder(), tempFolder()]

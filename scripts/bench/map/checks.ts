@@ -7,7 +7,7 @@ const SEEDS = [1, 2, 3, 4, 5]
 const PIECES = 10_000
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'map_wrong_results_pct', unit: '%', goal: 0.1, better: 'less', pick: (runs) => Math.max(...runs) },
     { name: 'map_extra_work_pct', unit: '%', goal: 15, better: 'less', pick: (runs) => Math.max(...runs) }
   ],

@@ -126,7 +126,7 @@ class EmbedWorld {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: TWO_OVER_ONE, unit: 'x', goal: 0.6, better: 'less' },
     { name: OVER_PARALLEL, unit: 'x', goal: 1, better: 'less' },
     { name: OVER_HALVES, unit: 'x', goal: 1.2, better: 'less' }

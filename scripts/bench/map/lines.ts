@@ -20,7 +20,7 @@ const MIB = 1024 * 1024
 const RESULTS_AT_ONCE = 2_000
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'map_million_lines_mib', unit: 'MiB', goal: 300, better: 'less' },
     { name: 'map_line_cpu_ms', unit: 'ms', goal: 1, better: 'less' }
   ],

@@ -7,7 +7,7 @@ const PIECES = 10_000
 const NOTICED_MS = 20_000
 
 export const bench: Bench = {
-  figures: [{ name: 'map_losses_over_rest', unit: 'x', goal: 1.25, better: 'less' }],
+  measurements: [{ name: 'map_losses_over_rest', unit: 'x', goal: 1.25, better: 'less' }],
   run: async () => {
     const rest = Array.from({ length: 6 }, (_, at) => ({ provider: `p${at}` }))
     const slow = { provider: 'slow', slowness: 10 }

@@ -40,7 +40,7 @@ function busyShare(pieces: readonly Piece[]): number {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: BUSY, unit: '', goal: 0.9, better: 'more' },
     { name: CPU, unit: 'ms', goal: 1, better: 'less' }
   ],

@@ -8,7 +8,7 @@ import type { Bench } from '../bench.ts'
 const SEEDS = [1, 2, 3, 4, 5]
 
 export const bench: Bench = {
-  figures: [{ name: 'path_near_best_pct', unit: '%', goal: 95, better: 'more' }],
+  measurements: [{ name: 'path_near_best_pct', unit: '%', goal: 95, better: 'more' }],
   run: async (report) => {
     const runs = SEEDS.map((seed) => {
       const { nearBest, pairs, ratio } = judgePaths({ seed })

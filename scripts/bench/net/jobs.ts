@@ -25,7 +25,7 @@ const RELAYED_JOBS = 20
 const WARM_UPS = 4
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'home_jobs_ended_well', unit: 'jobs', goal: JOBS, better: 'more', pick: (runs) => sum(runs) },
     { name: 'home_start_over_public', unit: 'ratio', goal: 1.3, better: 'less' },
     { name: 'home_packet_over_public', unit: 'ratio', goal: 2, better: 'less' }
@@ -35,7 +35,7 @@ export const bench: Bench = {
 }
 
 export const relayedBench: Bench = {
-  figures: [{ name: 'relayed_packet_ms_p95', unit: 'ms', goal: 2000, better: 'less', pick: pickQuantile(0.95) }],
+  measurements: [{ name: 'relayed_packet_ms_p95', unit: 'ms', goal: 2000, better: 'less', pick: pickQuantile(0.95) }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => ({ relayed_packet_ms_p95: await relayed(report) })
 }
@@ -88,7 +88,7 @@ async function relayed(report: (line: string) => void): Promise<number[]> {
     for (let run = 1 - WARM_UPS; run <= RELAYED_JOBS; run++) {
       const job = await runJob(world)
       report(`${run <= 0 ? 'warm-up' : `job ${run} of ${RELAYED_JOBS}`} through a relay: ${words(job)}`)
-      // A pair that never had a packet must not make the figure better.
+      // A pair that never had a packet must not make the measurement better.
       if (run > 0) taken.push(job.packetMs ?? Number.POSITIVE_INFINITY)
     }
     return taken

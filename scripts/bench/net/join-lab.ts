@@ -19,7 +19,7 @@ import type { PeerSource } from '../../../node/network/p2p/peer-source.ts'
 
 export type JoinTask = 'junk' | 'month' | 'admission' | 'idle'
 
-/** A value of a figure, and a line about it. */
+/** One measured value, and a line that describes it. */
 export interface JoinReply {
   name: string
   value: number

@@ -34,7 +34,7 @@ const missing = async (): Promise<string | undefined> => (await whyNot()) || und
 
 /** 20 newcomers with 100 addresses each: 60 silent, 15 closed, 10 mute, 5 of another network and 10 of members. */
 export const junkBench: Bench = {
-  figures: [
+  measurements: [
     { name: 'join_first_link_s', unit: 's', goal: 3, better: 'less', pick: most },
     { name: 'join_third_link_s', unit: 's', goal: 8, better: 'less', pick: most }
   ],
@@ -44,14 +44,14 @@ export const junkBench: Bench = {
 
 /** 10 nodes that were off for 30 days. Half of the 64 peers that they remember have gone. */
 export const monthBench: Bench = {
-  figures: [{ name: 'join_after_month_s', unit: 's', goal: 3, better: 'less', pick: most }],
+  measurements: [{ name: 'join_after_month_s', unit: 's', goal: 3, better: 'less', pick: most }],
   missing,
   run: async (report) => await runLab('month', report)
 }
 
 /** Five times ten newcomers at a node that has room for 40, most of which is taken. */
 export const admissionBench: Bench = {
-  figures: [
+  measurements: [
     { name: 'join_door_cpu_ms', unit: 'ms', goal: 40, better: 'less', pick: mean },
     { name: 'join_door_outside', unit: '', goal: 0, better: 'less', pick: most }
   ],
@@ -61,7 +61,7 @@ export const admissionBench: Bench = {
 
 /** A node with 3 peers that looks for more among 500 that have gone, and one that looks for none. */
 export const idleBench: Bench = {
-  figures: [{ name: 'join_idle_cpu_pct', unit: '%', goal: 0.1, better: 'less', pick: mean }],
+  measurements: [{ name: 'join_idle_cpu_pct', unit: '%', goal: 0.1, better: 'less', pick: mean }],
   missing,
   run: async (report) => await runLab('idle', report)
 }

@@ -81,7 +81,7 @@ while True:
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'path_cut_s', unit: 's', goal: 5, better: 'less', pick: (runs) => Math.max(...runs) },
     { name: 'path_upgrade_lost_pings', unit: 'pings', goal: 0, better: 'less', pick: (runs) => Math.max(...runs) },
     { name: 'new_address_s', unit: 's', goal: 3, better: 'less', pick: (runs) => Math.max(...runs) }

@@ -65,7 +65,7 @@ async function compare(
 }
 
 export const bench: Bench = {
-  figures: [{ name: 'port_over_stream_line', unit: '', goal: 0.95, better: 'more' }],
+  measurements: [{ name: 'port_over_stream_line', unit: '', goal: 0.95, better: 'more' }],
   missing: async () => (await whyNot()) || undefined,
   async run(report) {
     const cleanup: Cleanup = []

@@ -30,7 +30,7 @@ async function prompt(command: readonly string[], env: NodeJS.ProcessEnv): Promi
 }
 
 export const bench: Bench = {
-  figures: [{ name: 'prompt_ms', unit: 'ms', goal: 1000, better: 'less' }],
+  measurements: [{ name: 'prompt_ms', unit: 'ms', goal: 1000, better: 'less' }],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
     return (await whyNot()) || undefined

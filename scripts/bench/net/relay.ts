@@ -20,7 +20,7 @@ const RELAYED_PORT = 51821
 const ROUTED_PORT = 51822
 
 export const bench: Bench = {
-  figures: [{ name: 'relay_over_routed', unit: 'ratio', goal: 0.9, better: 'more' }],
+  measurements: [{ name: 'relay_over_routed', unit: 'ratio', goal: 0.9, better: 'more' }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []

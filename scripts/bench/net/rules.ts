@@ -11,7 +11,7 @@ const RUNS = 10
 const RATE_MBITS = 50
 
 export const bench: Bench = {
-  figures: [{ name: 'path_rules_over_plain', unit: 'ratio', goal: 0.97, better: 'more' }],
+  measurements: [{ name: 'path_rules_over_plain', unit: 'ratio', goal: 0.97, better: 'more' }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []

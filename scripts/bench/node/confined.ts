@@ -24,7 +24,7 @@ const PROGRAM = ['python', '-c', 'import time; print("at", time.time_ns() // 10*
 type Report = (line: string) => void
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'confined_idle_more_mib', unit: 'MiB', goal: 60, better: 'less' },
     // Another node submits the job.
     { name: 'confined_start_over_root', unit: 'ratio', goal: 1.05, better: 'less' },

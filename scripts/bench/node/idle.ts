@@ -42,7 +42,7 @@ async function untilConnected(dataDir: string, id: string): Promise<void> {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'idle_rss_mib', unit: 'MiB', goal: 130, better: 'less' },
     { name: 'idle_cpu_pct', unit: '%', goal: 1, better: 'less' }
   ],

@@ -48,7 +48,7 @@ async function list(history: History, query: string, count: number): Promise<voi
 }
 
 export const bench: Bench = {
-  figures: [{ name: 'jobs_turn_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }],
+  measurements: [{ name: 'jobs_turn_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }],
   run: async (report) => {
     const { folder, remove } = tempFolders()
     const runs: number[] = []

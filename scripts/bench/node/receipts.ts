@@ -65,7 +65,7 @@ async function list(receipts: Receipts, count: number): Promise<number> {
 }
 
 export const bench: Bench = {
-  figures: [{ name: 'receipts_turn_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }],
+  measurements: [{ name: 'receipts_turn_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }],
   run: async (report) => {
     const signers: [Identity, Identity] = [createIdentity(), createIdentity()]
     // Signing takes most of the time, and nobody looks at signatures that were checked.

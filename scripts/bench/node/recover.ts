@@ -59,7 +59,7 @@ async function recover(dir: string): Promise<number> {
 }
 
 export const bench: Bench = {
-  figures: [{ name: 'recover_10k_ms', unit: 'ms', goal: 1000, better: 'less' }],
+  measurements: [{ name: 'recover_10k_ms', unit: 'ms', goal: 1000, better: 'less' }],
   run: async (report) => {
     const { folder, remove } = tempFolders()
     const runs: number[] = []

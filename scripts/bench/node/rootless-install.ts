@@ -5,7 +5,7 @@ import { CLONE, Site, siteMissing } from '../../../testnet/rootless/site.ts'
 import type { Bench } from '../bench.ts'
 
 export const bench: Bench = {
-  figures: [{ name: 'rootless_install_s', unit: 's', goal: 60, better: 'less' }],
+  measurements: [{ name: 'rootless_install_s', unit: 's', goal: 60, better: 'less' }],
   missing: () => siteMissing().join(', ') || undefined,
   run: async (report) => {
     const site = new Site()

@@ -8,7 +8,7 @@ import { tempFolders, startNode } from '../node-process.ts'
 const RUNS = 9
 
 export const bench: Bench = {
-  figures: [{ name: 'start_ready_ms', unit: 'ms', goal: 1000, better: 'less' }],
+  measurements: [{ name: 'start_ready_ms', unit: 'ms', goal: 1000, better: 'less' }],
   run: async (report) => {
     const { folder, remove } = tempFolders()
     const runs: number[] = []

@@ -26,7 +26,7 @@ function seenRun(number: number, by?: string): SeenRun {
 }
 
 export const bench: Bench = {
-  figures: [{ name: 'placement_decide_ms_p99', unit: 'ms', goal: 5, better: 'less', pick: pickQuantile(0.99) }],
+  measurements: [{ name: 'placement_decide_ms_p99', unit: 'ms', goal: 5, better: 'less', pick: pickQuantile(0.99) }],
   run: async () => {
     const known = Array.from({ length: KNOWN }, (_, number) => seenRun(number))
     const bids = Array.from({ length: BIDS }, (_, at) => bidOf({ name: `p${at}`, model: GPUS[at % GPUS.length] ?? '' }))

@@ -51,7 +51,7 @@ export function runFew(seed: number, by: Ranker): number {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     {
       ...{ name: 'placement_few_providers', unit: '1', goal: 0.92, better: 'less' },
       pick: (seeds) => meanInterval(seeds).value

@@ -23,11 +23,11 @@ test('the same jobs arrive whatever requesters know, so equal GPUs give equal ti
   t.is(meanMs('shared', { equal: true }), meanMs('nothing', { equal: true }))
 })
 
-test('the benches of placement measure the figures that their list names', async (t) => {
+test('the benches of placement take the measurements that their list names', async (t) => {
   for (const { names, load } of PLACEMENT_BENCHES) {
-    const { figures } = await load()
+    const { measurements } = await load()
     t.deepEqual(
-      figures.map(({ name }) => name),
+      measurements.map(({ name }) => name),
       names
     )
   }

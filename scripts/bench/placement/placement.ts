@@ -3,7 +3,7 @@
  * counted as equally fast and a hash decided. Every ranking gets the same jobs, in a market in virtual time.
  */
 import { meanInterval } from '../../../testnet/sim/math/statistics.ts'
-import type { Bench, FigureSpec } from '../bench.ts'
+import type { Bench, MeasurementSpec } from '../bench.ts'
 import { type Knowledge, type MarketOptions, type MarketResult, runMarket } from './market.ts'
 
 const SEEDS = 15
@@ -18,9 +18,9 @@ const LOADS = [
 ] as const
 
 const pick = (runs: number[]): number => meanInterval(runs).value
-const ratio = (name: string, goal: number): FigureSpec => ({ name, unit: '1', goal, better: 'less', pick })
+const ratio = (name: string, goal: number): MeasurementSpec => ({ name, unit: '1', goal, better: 'less', pick })
 
-/** The values of one seed, by figure. */
+/** The values of one seed, by measurement. */
 function measure(seed: number): Record<string, number> {
   const run = (knows: Knowledge, load: number, own: Partial<MarketOptions> = {}): MarketResult =>
     runMarket({ seed, knows, load, ...own })
@@ -40,7 +40,7 @@ function measure(seed: number): Record<string, number> {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     ...LOADS.map(({ name, goal }) => ratio(name, goal)),
     /** Over the time with all speeds known, at the worst of the three loads. */
     ratio('placement_over_truth', 1.15),

@@ -59,7 +59,7 @@ function fixedUnusedPct(seed: number, requests: JobRequest[], waitS: number): nu
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'pool_unused_pct', unit: '%', goal: 15, better: 'less' },
     { name: 'pool_wait_s', unit: 's', better: 'less' },
     { name: 'pool_fixed_unused_pct', unit: '%', better: 'less' },

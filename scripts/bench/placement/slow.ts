@@ -11,7 +11,7 @@ const SEEDS = 12
 const MARKET = { providers: 10, slow: 2, slowSpeed: 0.4, jobs: 2, nodes: 3, steps: 1_800 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     {
       ...{ name: 'placement_replace_slow', unit: '1', goal: 0.9, better: 'less' },
       pick: (seeds) => meanInterval(seeds).value

@@ -11,7 +11,7 @@ const DAYS = 10
 const HOURS = 48
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'reputation_network_wait_min', unit: 'min', goal: 10, better: 'less' },
     { name: 'reputation_network_wait_p95_min', unit: 'min', goal: 45, better: 'less' },
     /** The part of the GPU time that ten fakes take, which are a sixth of all peers. */

@@ -18,11 +18,11 @@ test('with trust, less than half as much money buys nothing, and newcomers still
   t.true(trusting.newcomerDays <= 21, String(trusting.newcomerDays))
 })
 
-test('the benches of reputation measure the figures that their list names', async (t) => {
+test('the benches of reputation take the measurements that their list names', async (t) => {
   for (const { names, load } of REPUTATION_BENCHES) {
-    const { figures } = await load()
+    const { measurements } = await load()
     t.deepEqual(
-      figures.map(({ name }) => name),
+      measurements.map(({ name }) => name),
       names
     )
   }

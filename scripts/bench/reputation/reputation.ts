@@ -2,15 +2,15 @@
  * `reputation_*`: whether those who give are served first when GPUs are short, with 500 peers of whom 150 give, for 40
  * days. Only the second half counts. It has the ledger of nodes, and none of their messages.
  */
-import type { Bench, FigureSpec } from '../bench.ts'
+import type { Bench, MeasurementSpec } from '../bench.ts'
 import { runReputationMarket, type ReputationMarketResult } from './market.ts'
 
 const SEEDS = 3
 const [LOAD, FULL_LOAD] = [0.7, 0.95]
 
 const pick = (runs: number[]): number => runs.reduce((sum, value) => sum + value, 0) / runs.length
-const less = (name: string, unit: string, goal: number): FigureSpec => ({ name, unit, goal, better: 'less', pick })
-const more = (name: string, goal: number): FigureSpec => ({ name, unit: '1', goal, better: 'more', pick })
+const less = (name: string, unit: string, goal: number): MeasurementSpec => ({ name, unit, goal, better: 'less', pick })
+const more = (name: string, goal: number): MeasurementSpec => ({ name, unit: '1', goal, better: 'more', pick })
 
 function textOf({ waitP50, waitP95, fakes, newcomers }: ReputationMarketResult): string {
   const waits = `contributors wait ${waitP50.toFixed(1)} min, p95 ${waitP95.toFixed(0)}`
@@ -18,7 +18,7 @@ function textOf({ waitP50, waitP95, fakes, newcomers }: ReputationMarketResult):
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     less('reputation_wait_min', 'min', 10),
     less('reputation_wait_p95_min', 'min', 45),
     /** The part of all GPU time that 100 fake identities take, which give nothing. */

@@ -9,7 +9,7 @@ const MARKETS = {
   long: { meanJobHours: 8, undercuts: false },
   undercut: { meanJobHours: 1, undercuts: true }
 }
-const FIGURES = ['cheats_none', 'cheats_benchmark', 'cheats', 'hindered', 'newcomer_days']
+const MEASUREMENTS = ['cheats_none', 'cheats_benchmark', 'cheats', 'hindered', 'newcomer_days']
 
 const mean = (runs: number[]): number => runs.reduce((sum, value) => sum + value, 0) / runs.length
 
@@ -20,8 +20,8 @@ function textOf(results: PaidMarketResult[]): string {
 }
 
 export const bench: Bench = {
-  figures: Object.keys(MARKETS).flatMap((market) =>
-    FIGURES.map((name) => ({
+  measurements: Object.keys(MARKETS).flatMap((market) =>
+    MEASUREMENTS.map((name) => ({
       name: `trust_${market}_${name}`,
       unit: name.endsWith('days') ? 'days' : '1',
       better: 'less' as const,

@@ -57,7 +57,7 @@ function conversations(seed: number): ModelRequest[] {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: LATENCY, unit: '', goal: 0.65, better: 'less' },
     { name: LATENCY_060, unit: '', goal: 0.75, better: 'less' },
     { name: KEPT, unit: '', goal: 0.9, better: 'more' }

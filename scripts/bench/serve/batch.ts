@@ -23,7 +23,7 @@ const QUIET_MS = 6000
 const mean = (times: readonly number[]): number => times.reduce((sum, time) => sum + time, 0) / times.length
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: OVER_CLIENTS, unit: '', goal: 1, better: 'less' },
     { name: BESIDE, unit: '', goal: 1.2, better: 'less' }
   ],

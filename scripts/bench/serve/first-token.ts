@@ -56,7 +56,7 @@ async function startRouters(world: ServeWorld, engine: string, report: (line: st
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: ADDED, unit: 'ms', goal: 5, better: 'less' },
     { name: OVER_ROUTER, unit: '', goal: 2, better: 'less' },
     { name: AFTER_PAUSE, unit: 'ms', goal: 5, better: 'less' }

@@ -77,7 +77,7 @@ async function serve(seed: number, isBeside: boolean): Promise<number> {
 }
 
 export const bench: Bench = {
-  figures: [{ name: OVER_ALONE, unit: '', goal: 1.2, better: 'less' }],
+  measurements: [{ name: OVER_ALONE, unit: '', goal: 1.2, better: 'less' }],
   async run(report) {
     const ratios: number[] = []
     for (let seed = 1; seed <= SEEDS; seed++) {

@@ -18,7 +18,7 @@ const PAUSE_MS = 50
 const LOAD_MS = 10_000
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: DECISION, unit: 's', goal: 5, better: 'less' },
     { name: FAILED, unit: 'requests', goal: 0, better: 'less' }
   ],

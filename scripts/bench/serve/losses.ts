@@ -16,7 +16,7 @@ const PAUSE_MS = 20
 const MAX_MS = 600_000
 
 export const bench: Bench = {
-  figures: [{ name: WITHOUT_END, unit: 'requests', goal: 0, better: 'less' }],
+  measurements: [{ name: WITHOUT_END, unit: 'requests', goal: 0, better: 'less' }],
   missing: async () => (await whyNot()) || undefined,
   async run(report) {
     const world = await ServeWorld.up(3, ['--replicas', '3'])
@@ -26,8 +26,8 @@ export const bench: Bench = {
       const asked = world.ask({ do: 'streams', ...order })
       const untilAsked = async (count: number): Promise<void> => {
         const isReached = async (): Promise<true | undefined> => {
-          const { figures = [] } = await world.view()
-          return figures.reduce((sum, { requests }) => sum + requests, 0) >= count || undefined
+          const { figures: metrics = [] } = await world.view()
+          return metrics.reduce((sum, { requests }) => sum + requests, 0) >= count || undefined
         }
         await until(`${count} requests`, isReached, MAX_MS)
       }

@@ -17,7 +17,7 @@ const COLD = 'scaling_cold_starts'
 const IDLE = 'scaling_idle_gpu_time'
 const LATE = 'scaling_late_requests'
 const SEEDS = 5
-/** How long a replica takes until it answers. The figures are those of the last one, which is usual for large models. */
+/** How long a replica takes until it answers. The measurements use the last one, which is usual for large models. */
 const START_S = [20, 60, 180]
 const MAX_REPLICAS = 50
 /** The most requests that a replica gets at one time. Others are not counted as demand. */
@@ -87,7 +87,7 @@ function overPlain(outcomes: readonly Outcome[], plain: readonly Outcome[]): Out
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: COLD, unit: '', goal: 0.9, better: 'less' },
     { name: IDLE, unit: '', goal: 1.4, better: 'less' },
     { name: LATE, unit: '', goal: 0.75, better: 'less' }

@@ -13,7 +13,7 @@ const TOKENS = 48
 const RUNS = 3
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'split_extra_round_trips', unit: 'round trips', goal: 10, better: 'less' },
     { name: 'split_upload_over_weights', unit: 'x', goal: 0.05, better: 'less' },
     { name: 'split_download_over_layers', unit: 'x', goal: 1.1, better: 'less', pick: (runs) => Math.max(...runs) },

@@ -22,7 +22,7 @@ function memoryMib(pid: number): number {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: FAILED, unit: 'streams', goal: 0, better: 'less', pick: (runs) => Math.max(...runs) },
     { name: GROWTH, unit: '', goal: 1.1, better: 'less' }
   ],

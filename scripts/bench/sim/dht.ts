@@ -63,7 +63,7 @@ function measure(online: number, minutes: number): Found {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'dht_messages_per_s_10k', unit: '1/s', goal: 1_000_000, better: 'more' },
     { name: 'dht_messages_per_reference_10k', unit: '1', goal: 0.01, better: 'more' },
     { name: 'dht_day_10k_minutes', unit: 'min', goal: 10, better: 'less' },

@@ -1,7 +1,7 @@
 /**
  * `gossip_*`: speed and memory of the GossipSub model, with all nodes in eight regions and on one topic.
  * `gossip_events_*` count the copies of messages that arrive in each second of one core, with fixed meshes.
- * `gossip_all_messages_*` count everything that nodes send (copies, IHAVE, IWANT, GRAFT), with heartbeats. Some figures
+ * `gossip_all_messages_*` count everything that nodes send (copies, IHAVE, IWANT, GRAFT), with heartbeats. Some measurements
  * are relative to a reference loop. Each run has a process of its own, so that runs do not affect each other's memory.
  */
 import { execFile } from 'node:child_process'
@@ -92,7 +92,7 @@ function network(kernel: Kernel, nodes: number, still: boolean): GossipModel {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'gossip_events_per_s_10k', unit: '1/s', goal: 5_000_000, better: 'more' },
     { name: 'gossip_events_per_reference_10k', unit: '1', goal: 0.036, better: 'more' },
     { name: 'gossip_all_messages_per_s_10k', unit: '1/s', goal: 2_000_000, better: 'more' },

@@ -53,7 +53,7 @@ function measure(seed: number, notesHeartbeats: boolean): { seconds: number; tra
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'sim_job_hours_per_s', unit: 'h/s', goal: 1, better: 'more' },
     { name: 'sim_job_speedup', unit: '1', goal: 3, better: 'more' }
   ],

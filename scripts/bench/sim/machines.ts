@@ -117,7 +117,7 @@ function measure(): Found {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'sim_machine_events_per_s', unit: '1/s', goal: 500_000, better: 'more' },
     { name: 'sim_machine_events_per_reference', unit: '1', goal: 0.005, better: 'more' },
     { name: 'sim_machine_idle_bytes_per_node', unit: 'B', goal: 3_000, better: 'less' }

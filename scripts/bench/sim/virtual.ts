@@ -37,7 +37,7 @@ async function measure(pings: boolean): Promise<Speed> {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'r_idle_60_speed', unit: 'x', goal: 10, better: 'more' },
     { name: 'r_idle_60_pings_speed', unit: 'x', goal: 3, better: 'more' },
     { name: 'r_idle_60_speed_per_reference', unit: '1e-9', goal: 125, better: 'more' },

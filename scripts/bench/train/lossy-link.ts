@@ -23,7 +23,7 @@ const LOSS = `table inet loss {
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'tcp_with_loss_over_link', unit: 'ratio', goal: 0.8, better: 'more' },
     { name: 'reno_with_loss_over_link', unit: 'ratio', better: 'more' }
   ],

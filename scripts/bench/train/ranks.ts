@@ -1,7 +1,7 @@
 /**
  * `torchrun_first_line_s`, `torchrun_group_up_s`: with `--per-node` and torchrun on two members, the time from Ray's
  * readiness until the slower rank prints its first line, and until it is in the process group. Most of that is the
- * import of torch, by torchrun (while Ray starts) and by the program. The figures `…_over_bare` are ratios to torchrun
+ * import of torch, by torchrun (while Ray starts) and by the program. The measurements `…_over_bare` are ratios to torchrun
  * without Swarm, measured in turns. `ddp_step_over_bare` is measured by `rank-steps.ts`.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -51,7 +51,7 @@ while True:
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'torchrun_first_line_s', unit: 's', goal: 1.5, better: 'less' },
     { name: 'torchrun_group_up_s', unit: 's', goal: 3, better: 'less' },
     { name: 'torchrun_first_line_over_bare', unit: 'ratio', goal: 1.2, better: 'less' },

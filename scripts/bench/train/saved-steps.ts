@@ -38,7 +38,7 @@ print("mean step", (time.perf_counter() - began) / 100, flush=True)
 `
 
 export const bench: Bench = {
-  figures: [{ name: 'saved_step_over_plain', unit: 'ratio', goal: 1.02, better: 'less' }],
+  measurements: [{ name: 'saved_step_over_plain', unit: 'ratio', goal: 1.02, better: 'less' }],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
     return (await whyNot()) || undefined

@@ -11,7 +11,7 @@ const SMOLLM2_135M = {
 const LAYERS = [14, 9, 7]
 
 export const bench: Bench = {
-  figures: [{ name: 'split_tuning_memory_over_unsplit', unit: 'ratio', goal: 0.6, better: 'less' }],
+  measurements: [{ name: 'split_tuning_memory_over_unsplit', unit: 'ratio', goal: 0.6, better: 'less' }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     using ranks = await openRanks()

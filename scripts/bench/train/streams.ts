@@ -27,7 +27,7 @@ dist.destroy_process_group()
 `
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'all_reduce_streams_over_wireguard_go', unit: 'ratio', better: 'less' },
     { name: 'all_reduce_streams_ms', unit: 'ms', better: 'less' }
   ],

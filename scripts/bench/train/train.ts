@@ -30,7 +30,7 @@ const EXAMPLE = join(ROOT, 'testnet', 'examples', 'ray-train')
 const EPOCHS = '100000'
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'train_recovery_s', unit: 's', goal: 20, better: 'less' },
     { name: 'train_recovery_worst_s', unit: 's', goal: 30, better: 'less', pick: (runs) => Math.max(...runs) }
   ],

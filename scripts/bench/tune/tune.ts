@@ -1,7 +1,7 @@
 /**
  * `tune_best_minus_random`, `tune_compute`: the quality and the work of studies with TPE and ASHA. The studies run in
  * virtual time on simulated training curves, with the real code for studies and early stopping and with Optuna in a
- * child process. The first figure compares the best loss with that of a random search with as many complete trials. The
+ * child process. The first measurement compares the best loss with that of a random search with as many complete trials. The
  * second is the part of all steps that were done. There are 20 seeds, at most 27 steps for a trial, and four providers
  * of different speed.
  */
@@ -34,7 +34,7 @@ const SPACE: Space = {
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     {
       name: 'tune_best_minus_random',
       unit: 'loss, upper end of the 95 % interval',

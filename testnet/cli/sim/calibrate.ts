@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { table } from '../../../node/app/format/table.ts'
 import type { Output, Sink } from '../../../node/app/terminal/output.ts'
-import type { LevelFigure } from '../../sim/validate/check.ts'
+import type { LevelMetric } from '../../sim/validate/check.ts'
 import { runAction, FOUND_EXIT_CODE } from './action.ts'
 import {
   compareModels,
@@ -112,11 +112,11 @@ function print({ versions, comparisons, skipped }: Calibration, out: Sink): void
   for (const { levels, reason } of skipped) out.line(`${levels}: skipped, ${reason}`)
 }
 
-function cells(row: LevelFigure): string[] {
-  const { figure, unit, ours, theirs, difference, tolerance } = row
+function cells(row: LevelMetric): string[] {
+  const { figure: metric, unit, ours, theirs, difference, tolerance } = row
   const shown = (value: number | null): string => (value === null ? '–' : `${Number(value.toPrecision(4))}`)
   return [
-    unit === '1' ? figure : `${figure} (${unit})`,
+    unit === '1' ? metric : `${metric} (${unit})`,
     shown(ours),
     shown(theirs),
     difference === null ? '–' : percent(difference),

@@ -1,5 +1,5 @@
 /**
- * `sim validate`: compares the simulator with published figures. The result is a table, JSON or a page of the
+ * `sim validate`: compares the simulator with published measurements. The result is a table, JSON or a page of the
  * documentation.
  */
 import { existsSync, writeFileSync } from 'node:fs'

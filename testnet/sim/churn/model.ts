@@ -1,5 +1,5 @@
 /**
- * Named churn models with their sources. A figure that was taken from another text and not from the source itself is
+ * Named churn models with their sources. A value that was taken from another text and not from the source itself is
  * marked "as reported".
  */
 import type { Distribution } from '../math/distribution.ts'

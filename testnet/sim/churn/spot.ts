@@ -1,6 +1,6 @@
 /**
  * Spot capacity: two-phase fits of SkyPilot's traces (NSDI'24), made from the runs that lie wholly within the traces.
- * Times are hours. Swarm has only these figures, because the traces carry no licence.
+ * Times are hours. Swarm has only these parameters, because the traces carry no licence.
  */
 import { type Distribution, hyperexponential } from '../math/distribution.ts'
 

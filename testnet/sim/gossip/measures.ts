@@ -25,7 +25,7 @@ export class GossipMeasures {
   /** When that partition ended. -1 while it lasts, and after a message has reached both sides again. */
   #healedAt = -1
 
-  /** @param edition of the figures; in the first, nodes that came after a message was published count too */
+  /** @param edition of the metrics; in the first, nodes that came after a message was published count too */
   constructor(world: World, model: GossipModel, edition: Edition) {
     this.#world = world
     this.#model = model

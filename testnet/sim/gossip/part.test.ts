@@ -152,7 +152,7 @@ test('nodes that were offline in between are not expected to get a message, and 
   t.true(Math.max(...healed) <= 10_000 + 5_000 + 2 * 1_000 + 200, `${Math.max(...healed)} ms`)
 })
 
-test('a node that returns is no second receiver of a message, unless figures of the first edition are wanted', (t) => {
+test('a node that returns is no second receiver of a message, unless metrics of the first edition are wanted', (t) => {
   const most = (edition: Edition): number => {
     const part = new GossipPart(undefined, edition)
     const world = new TestWorld({ nodes: 20, seed, parts: [part] })

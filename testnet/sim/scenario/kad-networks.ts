@@ -13,8 +13,8 @@ const MINUTE_MS = 60_000
  * - Tables are refreshed every 10 min.
  * - Peers take as long as they were measured to take.
  *
- * No source says how quickly stale entries leave the tables, so three options are fitted, each to one figure of ProbeLab's
- * RFM19. These figures do not test the model, and no row of the validation counts them:
+ * No source says how quickly stale entries leave the tables, so three options are fitted, each to one measurement of ProbeLab's
+ * RFM19. These measurements do not test the model, and no row of the validation counts them:
  * - `discoverMs`: 3.8 % of bucket 0 is stale
  * - `staleMs`: 15 % of the open buckets is stale
  * - `learnChance`: 61 % of the nodes know their 20 closest

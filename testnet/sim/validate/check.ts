@@ -1,5 +1,5 @@
 /**
- * One row of the validation: a published figure or a theorem, our experiment, and the allowed difference between the
+ * One row of the validation: a published measurement or a theorem, our experiment, and the allowed difference between the
  * two.
  */
 
@@ -18,9 +18,9 @@ export interface ScenarioHash {
   part: number
 }
 
-/** One figure, measured at two levels. */
-export interface LevelFigure {
-  /** For example `lookup_rpcs mean`. */
+/** One metric, measured at two levels. */
+export interface LevelMetric {
+  /** The metric's name, such as `lookup_rpcs mean`. `calibration.json` and `--json` use this key. */
   figure: string
   unit: string
   /** `ours` is from the level that is checked, `theirs` from the more realistic one. */
@@ -28,14 +28,14 @@ export interface LevelFigure {
   theirs: number | null
   /** ours / theirs - 1. */
   difference: number | null
-  /** Largest allowed difference. Without it the figure is only shown. */
+  /** Largest allowed difference. Without it the metric is only shown. */
   tolerance?: number
 }
 
 /** The comparisons that `sim calibrate` makes. */
 export interface Levels {
-  models: (seed: number) => Promise<readonly LevelFigure[]>
-  processes: (seed: number) => Promise<readonly LevelFigure[]>
+  models: (seed: number) => Promise<readonly LevelMetric[]>
+  processes: (seed: number) => Promise<readonly LevelMetric[]>
   /** Why real processes cannot run on this machine. Undefined if they can. */
   whyNoProcesses: string | undefined
 }

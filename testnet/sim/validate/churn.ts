@@ -94,7 +94,7 @@ export const churnChecks: readonly Check[] = [
     run: (seed) => {
       const ours = survivors([1, 6, 12, 24], seed)
       const theory = [17.2, 9.8, 5.8, 2.4]
-      // The published figures have one decimal, so a value that rounds to them agrees too.
+      // The published measurements have one decimal, so a value that rounds to them agrees too.
       const agrees = (value: number, i: number): boolean =>
         within(value, theory[i] as number, 0.03) || near(value, theory[i] as number, 0.05)
       return { ours: ours.map(digits).join(' / '), pass: ours.every(agrees) }

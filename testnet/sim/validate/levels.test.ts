@@ -1,20 +1,20 @@
 import test from 'ava'
-import { answerCheck, type LevelFigure, NOT_MEASURED } from './check.ts'
+import { answerCheck, type LevelMetric, NOT_MEASURED } from './check.ts'
 import { judge, levelChecks } from './levels.ts'
 
-function figure(ours: number | null, theirs: number | null, tolerance?: number): LevelFigure {
+function metric(ours: number | null, theirs: number | null, tolerance?: number): LevelMetric {
   const difference = ours === null || theirs === null ? null : ours / theirs - 1
   return { figure: 'x', unit: 'ms', ours, theirs, difference, ...(tolerance === undefined ? {} : { tolerance }) }
 }
 
-test('figures with a tolerance decide the result, the others do not', (t) => {
-  const pass = (...figures: LevelFigure[]): unknown => judge(figures, ['S', 'R']).pass
-  t.true(pass(figure(109, 100, 0.1), figure(91, 100, 0.1), figure(300, 100)))
-  t.false(pass(figure(111, 100, 0.1)))
-  t.false(pass(figure(89, 100, 0.1)))
-  t.false(pass(figure(null, 100, 0.1)), 'a missing figure fails')
-  t.false(pass(figure(100, 100)), 'without any tolerance it fails')
-  t.is(judge([figure(120, 100, 0.1)], ['S', 'R']).reason, 'x is off by 20 %')
+test('metrics with a tolerance decide the result, the others do not', (t) => {
+  const pass = (...metrics: LevelMetric[]): unknown => judge(metrics, ['S', 'R']).pass
+  t.true(pass(metric(109, 100, 0.1), metric(91, 100, 0.1), metric(300, 100)))
+  t.false(pass(metric(111, 100, 0.1)))
+  t.false(pass(metric(89, 100, 0.1)))
+  t.false(pass(metric(null, 100, 0.1)), 'a missing metric fails')
+  t.false(pass(metric(100, 100)), 'without any tolerance it fails')
+  t.is(judge([metric(120, 100, 0.1)], ['S', 'R']).reason, 'x is off by 20 %')
 })
 
 test('both rows are skipped with a reason without real libp2p, and V19 also without root', async (t) => {
@@ -27,7 +27,7 @@ test('both rows are skipped with a reason without real libp2p, and V19 also with
       ['V19', 'skipped']
     ]
   )
-  const run = async (): Promise<LevelFigure[]> => [figure(100, 100, 0.1)]
+  const run = async (): Promise<LevelMetric[]> => [metric(100, 100, 0.1)]
   const levels = { models: run, processes: run, whyNoProcesses: 'needs root' }
   t.is(v18 && (await answerCheck(v18, 1, { levels })).pass, true)
   const asUser = v19 && (await answerCheck(v19, 1, { levels }))

@@ -2,7 +2,7 @@
  * V18 compares the models with real libp2p in virtual time. V19 compares the latter with real processes. Both need
  * packages that the simulator does not import, so the caller of the validation passes the comparisons in.
  */
-import type { Answer, Check, LevelFigure } from './check.ts'
+import type { Answer, Check, LevelMetric } from './check.ts'
 import { digits } from './check.ts'
 
 const NOT_AVAILABLE = 'real libp2p is not part of the simulator: `swarm-testnet sim validate` hands it in'
@@ -32,15 +32,15 @@ export const levelChecks: readonly Check[] = [
   }
 ]
 
-/** Passes if every figure with a tolerance was measured and is within it. */
-export function judge(figures: readonly LevelFigure[], [ours, theirs]: readonly [string, string]): Answer {
-  const held = figures.filter(({ tolerance }) => tolerance !== undefined)
+/** Passes if every metric with a tolerance was measured and is within it. */
+export function judge(metrics: readonly LevelMetric[], [ours, theirs]: readonly [string, string]): Answer {
+  const held = metrics.filter(({ tolerance }) => tolerance !== undefined)
   const far = held.filter(
     ({ difference, tolerance = 0 }) => difference === null || !(Math.abs(difference) <= tolerance)
   )
   const texts = held.map((each) => `${each.figure} ${ours} ${shown(each.ours)}, ${theirs} ${shown(each.theirs)}`)
-  const reason = far.map(({ figure, difference }) =>
-    difference === null ? `${figure} is missing` : `${figure} is off by ${digits(difference * 100)} %`
+  const reason = far.map(({ figure: metric, difference }) =>
+    difference === null ? `${metric} is missing` : `${metric} is off by ${digits(difference * 100)} %`
   )
   return { ours: texts.join('; '), pass: held.length > 0 && far.length === 0, reason: reason.join('; ') }
 }

@@ -1,5 +1,5 @@
 /**
- * V16: compares the model of spot capacity with a folder of traces or, without one, with the figures published about
+ * V16: compares the model of spot capacity with a folder of traces or, without one, with the measurements published about
  * them.
  */
 import { readdirSync, readFileSync } from 'node:fs'
@@ -47,7 +47,7 @@ function ownDistance({ sample, cdf }: Distribution, seed: number): number {
 }
 
 /**
- * Without traces: compares the generator with the published figures of each zone, and uses the published distance of
+ * Without traces: compares the generator with the published measurements of each zone, and uses the published distance of
  * each fit.
  */
 function againstPublished(seed: number): Answer {

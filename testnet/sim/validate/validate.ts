@@ -1,4 +1,4 @@
-/** Runs the validation: a table that compares our figures with published ones. */
+/** Runs the validation: a table that compares our measurements with published ones. */
 import { answerCheck, type Check, type Resources, type Row } from './check.ts'
 import { checkpointChecks } from './checkpoints.ts'
 import { churnChecks } from './churn.ts'

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { hours } from '../../format/units.ts'
 import type { Exchanged, GivenTaken } from '../../../jobs/receipts/given-taken.ts'
 import { useLive } from '../api.tsx'
-import { Card, Failed, Figure, Numbers } from '../parts/layout.tsx'
+import { Card, Failed, Metric, Numbers } from '../parts/layout.tsx'
 import { formatTotal } from '../../../core/text/money.ts'
 
 const EVERY_MS = 60_000
@@ -43,7 +43,7 @@ export function Exchange(): JSX.Element {
 function Sum({ name, of }: { name: string; of: Exchanged }): JSX.Element {
   // These hours include those that were paid with money, which has its own cards.
   const credits = of.amountMicro === 0 ? '' : formatTotal(of.amountMicro)
-  return <Figure name={name} value={hours(of.unitMs)} more={credits} />
+  return <Metric name={name} value={hours(of.unitMs)} more={credits} />
 }
 
 /** Given above the line, taken below it. */

@@ -8,7 +8,7 @@ import { capitalised } from '../../format/text.ts'
 import { listed } from '../../format/units.ts'
 import { ask, Failure, useLive } from '../api.tsx'
 import { Ask, Field, textIn } from '../parts/controls.tsx'
-import { Card, Failed, Figure, OnlyHere } from '../parts/layout.tsx'
+import { Card, Failed, Metric, OnlyHere } from '../parts/layout.tsx'
 
 const EVERY_MS = 10_000
 
@@ -48,8 +48,8 @@ export function Spending(): JSX.Element | null {
       <Failed failure={failure} />
       {warning !== undefined && <p class="notice warn">{capitalised(warning)}.</p>}
       <div class="levels">
-        <Figure name="Spent" value={listed(totals) || 'Nothing'} more="by all jobs of this node" />
-        <Figure
+        <Metric name="Spent" value={listed(totals) || 'Nothing'} more="by all jobs of this node" />
+        <Metric
           name="Monthly limit"
           value={amount ?? 'Not set'}
           more={limit ? 'jobs stop before it' : 'so jobs spend no money'}

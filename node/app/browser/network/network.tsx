@@ -9,7 +9,7 @@ import { count, hours, priceText } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { EVERYBODY, kindsOf, leastText } from './kinds.ts'
 import { Button } from '../parts/controls.tsx'
-import { Card, Empty, Failed, Figure, Table, Theirs } from '../parts/layout.tsx'
+import { Card, Empty, Failed, Metric, Table, Theirs } from '../parts/layout.tsx'
 import { sandboxText } from '../../format/sandbox.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../../format/pools.ts'
 
@@ -109,7 +109,7 @@ function Free({ providers }: { providers: readonly ProviderListing[] }): JSX.Ele
     >
       <div class="levels">
         {kinds.slice(0, MOST_KINDS).map((kind) => (
-          <Figure
+          <Metric
             name={<Theirs>{kind.name}</Theirs>}
             value={String(kind.free)}
             more={`of ${kind.all}, ${leastText(kind)}`}

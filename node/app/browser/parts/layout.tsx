@@ -60,8 +60,8 @@ export function Failed({ failure }: { failure: Failure | undefined }): JSX.Eleme
   )
 }
 
-/** A number that is read first, with what it counts above and what is to be known of it below. */
-export function Figure({ name, value, more }: { name: ComponentChildren; value: string; more: string }): JSX.Element {
+/** A prominent number, with its name above and details below. */
+export function Metric({ name, value, more }: { name: ComponentChildren; value: string; more: string }): JSX.Element {
   return (
     <p class="sum">
       <span class="muted">{name}</span>

@@ -5,7 +5,7 @@ import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { count, duration } from '../../format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Ask, Confirm, Field, textIn } from '../parts/controls.tsx'
-import { Card, Empty, Facts, Failed, Figure, ONLY_LOOKS, OnlyHere, State, Table, Theirs } from '../parts/layout.tsx'
+import { Card, Empty, Facts, Failed, Metric, ONLY_LOOKS, OnlyHere, State, Table, Theirs } from '../parts/layout.tsx'
 import { Serve } from './serve.tsx'
 import { Talk } from './talk.tsx'
 import { CostLine } from '../parts/cost.tsx'
@@ -62,12 +62,12 @@ export function Services(): JSX.Element {
 
 function Service({ listed }: { listed: ServiceView }): JSX.Element {
   const { name } = listed
-  // Only the view of one service has its figures.
+  // Only the view of one service has its metrics.
   const { data: service = listed } = useLive<ServiceView>(`services/${name}`, EVERY_MS)
-  const { state, note, replicas, wanted, figures = [], models, reason = '' } = service
+  const { state, note, replicas, wanted, figures: metrics = [], models, reason = '' } = service
   const sum = (of: 'requests' | 'running' | 'waiting' | 'completionTokens'): number =>
-    figures.reduce((total, row) => total + row[of], 0)
-  const firstMs = figures.flatMap(({ firstTokenMs, durationMs }) => firstTokenMs ?? durationMs ?? [])
+    metrics.reduce((total, row) => total + row[of], 0)
+  const firstMs = metrics.flatMap(({ firstTokenMs, durationMs }) => firstTokenMs ?? durationMs ?? [])
   const scale = async (form: FormData): Promise<unknown> =>
     await ask('PATCH', `services/${name}`, { replicas: Number(textIn(form, 'replicas')) })
   return (
@@ -97,18 +97,18 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
       {reason !== '' && <p class="muted">{reason}</p>}
       <CostLine of={service} />
       <div class="levels">
-        <Figure
+        <Metric
           name="Requests"
           value={String(sum('requests'))}
           more={`${sum('running')} running, ${sum('waiting')} queued`}
         />
-        <Figure name="Tokens" value={sum('completionTokens').toLocaleString('en')} more="answered" />
-        <Figure
+        <Metric name="Tokens" value={sum('completionTokens').toLocaleString('en')} more="answered" />
+        <Metric
           name="Time to first token"
           value={firstMs.length === 0 ? '–' : duration(Math.max(...firstMs))}
           more=""
         />
-        <Figure
+        <Metric
           name="Replicas"
           value={String(replicas.filter((each) => each.state === 'ready').length)}
           more={`of ${wanted + (service.overBudget ?? 0)}`}

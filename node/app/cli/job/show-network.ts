@@ -52,7 +52,7 @@ export function networkText(
   const rows = shown.flatMap((path) =>
     path.pair.candidates.map((candidate, at) => {
       const isUsed = at === path.pair.used
-      return [isUsed ? '  ●' : '   ', ...figures(candidate, isUsed, sendRate(path), nameOf)]
+      return [isUsed ? '  ●' : '   ', ...candidateCells(candidate, isUsed, sendRate(path), nameOf)]
     })
   )
   // One table for all pairs, so that their columns are in line. Each pair's heading goes above its rows.
@@ -95,7 +95,12 @@ const WAYS: Readonly<Record<Exclude<CandidateView['kind'], 'relay'>, string>> = 
   mapped: 'through NAT'
 }
 
-function figures(candidate: CandidateView, isUsed: boolean, rate: string, nameOf: (peer: string) => string): string[] {
+function candidateCells(
+  candidate: CandidateView,
+  isUsed: boolean,
+  rate: string,
+  nameOf: (peer: string) => string
+): string[] {
   const { kind, address, port, rttMs, loss, mtu } = candidate
   // Members of version 0.1.0 answer no pings, but their tunnels work.
   const unknown = isUsed ? 'not measured' : 'no answer'

@@ -1,13 +1,13 @@
 import test from 'ava'
 import picocolors from 'picocolors'
-import type { FigureRow } from '../../../workloads/serving/metrics.ts'
+import type { MetricsRow } from '../../../workloads/serving/metrics.ts'
 import { usedTable } from './used.ts'
 
 const idle = { requests: 0, running: 0, waiting: 0, promptTokens: 0, completionTokens: 0 }
 const sink = { colors: picocolors.createColors(false) }
 
 test('each key has a line, with the means of all its replicas by their requests', (t) => {
-  const rows: FigureRow[] = [
+  const rows: MetricsRow[] = [
     {
       ...idle,
       model: 'tiny',

@@ -1,5 +1,5 @@
 /** What the requests of each key to a service took, as a table. */
-import type { FigureRow } from '../../../workloads/serving/metrics.ts'
+import type { MetricsRow } from '../../../workloads/serving/metrics.ts'
 import { table, type TableSink } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
@@ -16,15 +16,15 @@ const COLUMNS = [
 ]
 
 /** Empty if nobody has asked yet. */
-export function usedTable(sink: TableSink, figures: readonly FigureRow[]): string {
-  const groups = Map.groupBy(figures, ({ key, model }) => `${key ?? ''}\n${model}`)
+export function usedTable(sink: TableSink, metrics: readonly MetricsRow[]): string {
+  const groups = Map.groupBy(metrics, ({ key, model }) => `${key ?? ''}\n${model}`)
   const rows = [...groups.values()]
     .map((rows) => rowOf(rows))
     .filter(([, , requests, now]) => requests !== '0' || now !== '')
   return rows.length === 0 ? '' : table(sink, COLUMNS, rows)
 }
 
-function rowOf(rows: readonly FigureRow[]): string[] {
+function rowOf(rows: readonly MetricsRow[]): string[] {
   const [first] = rows
   const sum = (field: 'requests' | 'running' | 'waiting' | 'promptTokens' | 'completionTokens'): number =>
     rows.reduce((total, row) => total + row[field], 0)

@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { Socket } from 'node:net'
 import { errorBody, type Refusal } from '../../base/api-errors.ts'
 import type { Asked } from '../../base/replicas/connections.ts'
-import type { RequestFigures } from '../metrics.ts'
+import type { RequestMetrics } from '../metrics.ts'
 import { eachPart } from './each-part.ts'
 import type { Meter } from './meter.ts'
 
@@ -33,7 +33,7 @@ export interface Passed {
   prefix: string
   /** Counts tokens. */
   meter?: Meter | undefined
-  figures?: RequestFigures | undefined
+  metrics?: RequestMetrics | undefined
   signal: AbortSignal
 }
 
@@ -56,7 +56,7 @@ export async function pass(
   onFirst: () => void,
   isThere: () => Promise<boolean>
 ): Promise<void> {
-  const { meter, figures } = asked
+  const { meter, metrics } = asked
   const begin = (): void => {
     onFirst()
     res.writeHead(answer.statusCode ?? 502, headersForClient(answer.headers, asked, res))
@@ -70,7 +70,7 @@ export async function pass(
   const take = (chunk: Buffer): void => {
     hold(res.socket)
     if (!res.headersSent) begin()
-    if (isStream) figures?.received()
+    if (isStream) metrics?.received()
     let passed = meter?.read(chunk, isStream) ?? chunk
     if (isStream) [passed, rest] = atLastLine(rest, passed)
     if (passed.length === 0) res.flushHeaders()

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { headersForReplica } from './answer.ts'
 import { type Refusal, refuse } from '../../base/api-errors.ts'
 import { costOf, isForGuests } from './api-paths.ts'
-import type { Figures } from '../metrics.ts'
+import type { ServiceMetrics } from '../metrics.ts'
 import type { Backend } from './backend.ts'
 import { forward } from './forward.ts'
 import type { Guest } from '../guest.ts'
@@ -21,7 +21,7 @@ export interface Admitted {
   guest: Guest | undefined
   /** The services that it may use. */
   services: readonly Served[]
-  figures: Figures
+  metrics: ServiceMetrics
   /** Aborts when the client has left, or with a refusal for it. */
   signal: AbortSignal
 }
@@ -33,7 +33,7 @@ export const NOT_FOR_GUESTS: Refusal = {
 }
 
 /** Resolves when the answer is complete or broken off. */
-export async function ask({ req, body, res, guest, services, figures, signal }: Admitted): Promise<void> {
+export async function ask({ req, body, res, guest, services, metrics, signal }: Admitted): Promise<void> {
   const { method = 'GET', url = '/' } = req
   const question = questionOf(req, body)
   // Programs of the user's own may read more than JSON.
@@ -57,10 +57,10 @@ export async function ask({ req, body, res, guest, services, figures, signal }: 
   const meter = cost === 'none' ? undefined : new Meter(textLengthOf(req, body), isAdded, cost === 'both')
   const model = question?.model !== undefined && models.includes(question.model) ? question.model : (models[0] ?? name)
   const key = guest?.record.name ?? ''
-  const followed = figures.begin(name, model, key)
+  const followed = metrics.begin(name, model, key)
   const headers = headersForReplica(req.headers, guest !== undefined)
   const digests = digestsLater(() => promptOf(question))
-  const request = { method, path, headers, signal, bodyFor, digests, prefix: `/${name}`, key, meter, figures: followed }
+  const request = { method, path, headers, signal, bodyFor, digests, prefix: `/${name}`, key, meter, metrics: followed }
   const isWhole = await forward(served, request, res)
   const isRefused = res.statusCode >= 400
   const tokens = (isRefused ? undefined : meter?.tokens) ?? { prompt: 0, completion: 0 }

@@ -79,7 +79,7 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
       let answer: IncomingMessage | undefined
       try {
         backends.spare.came(backend)
-        asked.figures?.sentTo(backend.id)
+        asked.metrics?.sentTo(backend.id)
         answer = await backend.ask({ method, path, headers, signal, hasOthers, body: bodyFor(backend) })
         if (ELSEWHERE.has(answer.statusCode ?? 0) && hasOthers) {
           answer.resume()

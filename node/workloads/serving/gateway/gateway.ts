@@ -11,7 +11,7 @@ import { errorBody, refuse } from '../../base/api-errors.ts'
 import { ask, NOT_FOR_GUESTS } from './ask.ts'
 import { BodyRoom } from './body-room.ts'
 import { type Callers, type ListenerKind, findCaller } from './callers.ts'
-import type { Figures } from '../metrics.ts'
+import type { ServiceMetrics } from '../metrics.ts'
 import type { Guest } from '../guest.ts'
 import { namesOf, type Served, servicesFor, tidied, unknownService } from './target.ts'
 import { WebPages } from './web-pages.ts'
@@ -35,7 +35,7 @@ export interface GatewayOptions extends Callers {
   services: () => readonly Served[]
   /** By the first part of their paths after `/v1/`. */
   routes: ReadonlyMap<string, ApiRoute>
-  figures: Figures
+  metrics: ServiceMetrics
   /** Of web pages that may ask, besides those of this machine. */
   webOrigins: readonly string[]
 }
@@ -129,9 +129,9 @@ export class Gateway {
     try {
       const held = await this.#bodies.read(req, guest?.bodies, running.signal)
       if ('status' in held) return refuse(res, held)
-      const { figures } = this.#options
+      const { metrics } = this.#options
       const { signal } = running
-      await ask({ req, body: held.body, res, guest, services, figures, signal }).finally(held.release)
+      await ask({ req, body: held.body, res, guest, services, metrics, signal }).finally(held.release)
     } finally {
       guest?.end(running)
     }
@@ -151,12 +151,12 @@ export class Gateway {
       return true
     }
     const route = this.#options.routes.get(first)
-    const isFigures = method === 'GET' && first === 'metrics' && rest === ''
-    if (route === undefined && !isFigures) return false
+    const isMetrics = method === 'GET' && first === 'metrics' && rest === ''
+    if (route === undefined && !isMetrics) return false
     if (guest !== undefined && route?.isForGuests !== true) refuse(res, NOT_FOR_GUESTS)
     else if (route !== undefined) await passTo(route, { owner: guest?.record.digest ?? '', guest }, req, res)
     else {
-      const { type, text } = await this.#options.figures.text()
+      const { type, text } = await this.#options.metrics.text()
       res.writeHead(200, { 'content-type': type }).end(text)
     }
     return true

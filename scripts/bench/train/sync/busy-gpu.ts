@@ -25,7 +25,7 @@ model.eval()
 `
 
 export const bench: Bench = {
-  figures: [{ name: 'local_round_steps_busy_gpu', unit: 'steps', goal: 5, better: 'less' }],
+  measurements: [{ name: 'local_round_steps_busy_gpu', unit: 'steps', goal: 5, better: 'less' }],
   missing: async () => (await whyNot()) || (await whyNoMockCuda()) || undefined,
   run: async () => {
     using lab = await Ranks.open([], { mockCuda: true })

@@ -31,7 +31,7 @@ async function longestStep(lab: Ranks, signal: NodeJS.Signals, isReplaced = fals
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'local_step_after_kill_s', unit: 's', goal: 2, better: 'less' },
     { name: 'local_step_after_hang_s', unit: 's', goal: 12, better: 'less' },
     { name: 'local_step_with_join_s', unit: 's', goal: 2, better: 'less' }

@@ -18,7 +18,7 @@ export function secondsToLoss({ name, curve }: Pick<Run, 'name' | 'curve'>, targ
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'tuning_time_to_loss_two_over_one', unit: 'ratio', better: 'less' },
     { name: 'tuning_time_to_loss_four_over_one', unit: 'ratio', better: 'less' }
   ],

@@ -34,7 +34,7 @@ function stepsFactor(loss: number, [single, double, quadruple]: [number, number,
 }
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'local_gain_kept_tuning', unit: 'ratio', goal: 0.65, better: 'more' },
     { name: 'local_gain_kept_lora', unit: 'ratio', goal: 0.65, better: 'more' },
     { name: 'compressed_gain_kept_scratch', unit: 'ratio', goal: 0.95, better: 'more' },
@@ -63,7 +63,7 @@ export const bench: Bench = {
 }
 
 export const pretrainedBench: Bench = {
-  figures: [{ name: 'local_gain_kept_pretrained', unit: 'ratio', goal: 0.65, better: 'more' }],
+  measurements: [{ name: 'local_gain_kept_pretrained', unit: 'ratio', goal: 0.65, better: 'more' }],
   missing: () =>
     pretrainedModel === undefined ? 'SWARM_BENCH_MODEL, a directory with a model such as distilgpt2' : undefined,
   run: async (report) => {

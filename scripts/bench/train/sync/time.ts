@@ -8,7 +8,7 @@ const PROGRAM = ['--', 'torchrun', 'classifier.py', '--batches', '200']
 const PLOT = 'example-output/slow-links-scratch.svg'
 
 export const bench: Bench = {
-  figures: [
+  measurements: [
     { name: 'local_time_two_over_one', unit: 'ratio', goal: 0.6, better: 'less' },
     { name: 'local_time_four_over_one', unit: 'ratio', goal: 0.35, better: 'less' },
     { name: 'local_time_to_loss_two_over_one', unit: 'ratio', better: 'less' },

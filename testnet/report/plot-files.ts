@@ -1,18 +1,18 @@
-/** Takes the pictures out of a report, for papers and slides. Each has its colours with it and needs no style sheet. */
+/** Extracts the plots from a report, for papers and slides. Each contains its colours and needs no style sheet. */
 
-/** The pictures of a page, by the names of their files. */
-export function figuresIn(page: string): Map<string, string> {
-  const figures = new Map<string, string>()
+/** The plots of a page as SVG, by file name. */
+export function plotsIn(page: string): Map<string, string> {
+  const plots = new Map<string, string>()
   for (const [svg, title = ''] of page.matchAll(/<svg xmlns[^>]* aria-label="([^"]*)".*?<\/svg>/gs)) {
     const name = title.replaceAll(/(?:&\w+;|[^\p{L}\p{N}&]|&)+/gu, '-').replaceAll(/^-+|-+$/g, '') || 'figure'
     let file = `${name}.svg`
-    for (let number = 2; figures.has(file); number++) file = `${name}-${number}.svg`
-    figures.set(file, svg)
+    for (let number = 2; plots.has(file); number++) file = `${name}-${number}.svg`
+    plots.set(file, svg)
   }
-  return figures
+  return plots
 }
 
-/** The captions of these pictures, in the same order. */
+/** The captions of these plots, in the same order. */
 export function captionsIn(page: string): string[] {
   const plain = (text: string): string =>
     text.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&quot;', '"').replaceAll('&amp;', '&')
