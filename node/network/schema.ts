@@ -77,6 +77,7 @@ export const WithheldSchema = z.object({ version: Count, peers: Count })
 
 export const NetworkFileSchema = z.object({
   ...all(Count, 'version', 'madeAt', 'endsAt', 'threshold'),
+  // The name is that of the field in the signed network file.
   keepers: z.array(z.string()).describe('peer IDs of the network maintainers'),
   seeds: z.array(z.object({ peer: z.string(), address: z.string() })).describe('bootstrap nodes'),
   exclusions: z.array(ExclusionSchema).describe('peers that are banned now'),

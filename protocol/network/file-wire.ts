@@ -33,14 +33,14 @@ export function peerOfKey(key: Uint8Array): PeerId {
 
 /** The bytes that maintainers sign. Peer ids must have their key in them. */
 export function encodeFile(file: NetworkFile): Uint8Array {
-  const { keepers, seeds, rules, ...rest } = file
+  const { keepers: maintainers, seeds, rules, ...rest } = file
   const keyOf = (peer: PeerId): Uint8Array => keyOfPeer(peer) ?? new Uint8Array()
   const changed = Object.entries(rules).filter(
     ([name, value]) => value !== RULE_BOUNDS[name as keyof NetworkRules].usual
   )
   const bytes = wire.NetworkFile.encode({
     ...rest,
-    keepers: keepers.map(keyOf),
+    keepers: maintainers.map(keyOf),
     seeds: seeds.map(({ peer, address }) => ({ peer: keyOf(peer), address })),
     ...(changed.length === 0 ? {} : { rules: Object.fromEntries(changed) })
   }).finish()

@@ -68,21 +68,21 @@ export const SEED_PATTERN: RegExp = /^(?:\[[0-9a-f:]{2,39}\]|[a-z0-9](?:[a-z0-9.
 
 /** The first thing that is wrong with a file, or undefined. */
 export function fileProblem(file: NetworkFile): Malformed | undefined {
-  const { network, version, madeAt, endsAt, keepers, threshold, seeds, rules, exclusions } = file
+  const { network, version, madeAt, endsAt, keepers: maintainers, threshold, seeds, rules, exclusions } = file
   if (!NETWORK_NAME.test(network)) return { field: 'network', reason: 'is not the name of a network' }
   if (!(version >= 1)) return { field: 'version', reason: 'is missing' }
   if (!(endsAt > madeAt) || endsAt - madeAt > MAX_TERM_MS)
     return { field: 'end', reason: 'is not within two years of the day on which the file was made' }
-  if (keepers.length < MAINTAINERS.least || keepers.length > MAINTAINERS.most)
+  if (maintainers.length < MAINTAINERS.least || maintainers.length > MAINTAINERS.most)
     return {
       field: 'keepers',
-      reason: `are ${keepers.length}, and a network needs ${MAINTAINERS.least} to ${MAINTAINERS.most}`
+      reason: `are ${maintainers.length}, and a network needs ${MAINTAINERS.least} to ${MAINTAINERS.most}`
     }
-  if (new Set(keepers).size < keepers.length) return { field: 'keepers', reason: 'contain a duplicate key' }
-  if (threshold * 2 <= keepers.length || threshold >= keepers.length)
+  if (new Set(maintainers).size < maintainers.length) return { field: 'keepers', reason: 'contain a duplicate key' }
+  if (threshold * 2 <= maintainers.length || threshold >= maintainers.length)
     return {
       field: 'threshold',
-      reason: `is ${threshold} of ${keepers.length}: more than half have to sign, and the threshold must be reachable with one maintainer missing`
+      reason: `is ${threshold} of ${maintainers.length}: more than half have to sign, and the threshold must be reachable with one maintainer missing`
     }
   if (seeds.length > MAX_SEEDS) return { field: 'seeds', reason: `are ${seeds.length}, at most ${MAX_SEEDS}` }
   const wrong = seeds.find(({ address }) => Number(SEED_PATTERN.exec(address)?.[1] ?? Infinity) > 65_535)

@@ -21,6 +21,7 @@ import { NetworkFileError, problemText } from './errors.ts'
 
 /** The editable fields of a network file. The others are derived from the previous version. */
 export interface Draft {
+  /** The maintainers. The name is that of the field in the signed network file. */
   keepers: PeerId[]
   threshold: number
   seeds: Seed[]

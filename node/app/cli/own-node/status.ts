@@ -100,9 +100,9 @@ function alone(status: NodeStatus): string {
 /** Who decides about the seeds and rules of an open network. Empty in other networks. */
 function maintainersText({ networkFile: file }: NodeStatus): string {
   if (file === undefined) return ''
-  const { version, keepers, threshold, seeds, endsAt } = file
+  const { version, keepers: maintainers, threshold, seeds, endsAt } = file
   const dates = `version ${version}, valid until ${momentText(endsAt, Date.now())}`
-  return `${keepers.length}, of whom ${threshold} must sign; ${count(seeds.length, 'bootstrap node')}; ${dates}`
+  return `${maintainers.length}, of whom ${threshold} must sign; ${count(seeds.length, 'bootstrap node')}; ${dates}`
 }
 
 /** Who may not take part, as the maintainers have signed it. */
