@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readNote } from './code/note.ts'
+import { readManifest } from './code/manifest.ts'
 
 /** The folder with `node/` and `testnet/` in it: the clone, or `dist` of the package. */
 export const CODE_FOLDER = join(import.meta.dirname, '../..')
@@ -14,7 +14,7 @@ export const IS_PACKAGE = import.meta.filename.endsWith('.js')
 export const ROOT = IS_PACKAGE ? dirname(CODE_FOLDER) : CODE_FOLDER
 
 /** A running node uses a copy of Swarm's files (code/copies.ts). Undefined in every other process. */
-export const COPY = readNote(ROOT)
+export const COPY = readManifest(ROOT)
 
 /** The clone, or the folder of the package. */
 export const INSTALLED_IN = COPY?.root ?? ROOT

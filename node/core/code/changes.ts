@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { isWritable } from '../../machine/privileged/host/read.ts'
 import type { Listing } from './files.ts'
-import { readNote, readStamps, type Source, writeStamps } from './note.ts'
+import { readManifest, readStamps, type Source, writeStamps } from './manifest.ts'
 import { areSame, stamp, type Stamps } from './stamps.ts'
 
 /**
@@ -17,11 +17,12 @@ export function isUpToDate(
   copy: string,
   isThorough: boolean
 ): boolean {
-  const [note, stamps] = [readNote(copy), readStamps(copy)]
-  if (note === undefined || stamps === undefined) return false
+  const manifest = readManifest(copy)
+  const stamps = readStamps(copy)
+  if (manifest === undefined || stamps === undefined) return false
   if (areSame(source.root, stamps)) return true
   if (!isThorough) return false
-  const now = look(source.root, list(source), note.isLinked)
+  const now = look(source.root, list(source), manifest.isLinked)
   const isEqual = areEqual(list, source, { ...source, root: copy })
   // A confined node cannot write to its copy.
   if (isEqual && isWritable(copy)) writeStamps(copy, now)

@@ -1,9 +1,9 @@
 /**
- * Gives each running node a copy of the files that it was started with. A node loads many modules only when it needs them,
- * and starts Python programs all the time, so that a `git pull` or `npm install` in its folder would otherwise mix two
- * versions in one process.
+ * Gives each running node an unchanging copy of Swarm's files. A node loads modules lazily and keeps starting Python
+ * programs, so a `git pull` or `npm install` in its folder would otherwise mix two versions in one process.
  *
- * Nodes with the same files share a copy. Swarm's own files lie below those of the packages, where Node looks for these:
+ * Nodes with the same files share a copy, whose manifest records its source. Swarm's own files are nested in the copy
+ * of its dependencies, so that Node.js resolves these:
  * `<home>/<machine>/<clone>/0/node_modules` and `<home>/<machine>/<clone>/0/swarm/0/node`.
  */
 import { spawnSync } from 'node:child_process'
@@ -14,44 +14,44 @@ import { hostname } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { isUpToDate, look } from './changes.ts'
 import * as files from './files.ts'
-import { readNote, type Source, writeNote, writeStamps } from './note.ts'
+import { readManifest, type Source, writeManifest, writeStamps } from './manifest.ts'
 import { type Content, foldersIn, leave, removeUnused, useFolder } from './shared-folder.ts'
 import { areSame } from './stamps.ts'
 
-/** Names a copy that was made elsewhere, or an image's files. It is no setting, so it does not begin with SWARM_. */
+/** The environment variable that points to an existing copy, or to an image's files. Only settings begin with SWARM_. */
 export const GIVEN_COPY = 'COPY_OF_SWARM'
 
-/** Below a clone. It needs a package that only development has. */
+/** Relative to a clone. It needs a development dependency. */
 const BUNDLER = 'scripts/bundle.ts'
-/** What a node's process imports. */
+/** The entry point of a node's process. */
 const ENTRY = 'node/app/cli/entry.ts'
 
 /**
- * Returns the root of a copy that has the files of `source` as they are now. It stays as it is until this process ends.
+ * Returns the root of an up-to-date copy of `source`. The copy does not change until this process ends.
  * @param home the folder for all copies of this user
- * @param version version and commit, which are asked for only if Swarm's own files have to be copied
+ * @param version returns the version and commit for the manifest; called only if Swarm's own files must be copied
  */
 export async function useCopy(source: Source, home: string, version: () => string): Promise<string> {
-  const place = join(home, machine(), `${basename(source.root)}-${digest(source.root)}`)
+  const cacheFolder = join(home, machineFolder(), `${basename(source.root)}-${digest(source.root)}`)
   const packages = await useFolder(
-    place,
+    cacheFolder,
     copyOf(source, files.packageFiles, true, () => '')
   )
-  // Those of clones and packages that are gone.
+  // Remove the copies whose source no longer exists.
   await removeCopies(home, (root) => !existsSync(root)).catch(() => {})
   return await useFolder(join(packages, 'swarm'), bundled(source, copyOf(source, files.ownFiles, false, version)))
 }
 
 /**
- * Puts the code of a clone's copy into a few files, which takes several seconds. A package comes with them. Without them a node
- * works too, and takes more memory.
+ * Bundles the code in a copy of a clone, which takes several seconds. The npm package is already bundled. A node also
+ * works without bundles, but needs more memory.
  */
 function bundled({ root, isPackage }: Source, content: Content): Content {
-  const program = join(root, BUNDLER)
+  const bundler = join(root, BUNDLER)
   const fill: Content['fill'] = (folder) => {
     if (!content.fill(folder)) return false
-    if (!isPackage && existsSync(program))
-      spawnSync(process.execPath, ['--disable-sigusr1', program, folder, ENTRY], { stdio: 'ignore' })
+    if (!isPackage && existsSync(bundler))
+      spawnSync(process.execPath, ['--disable-sigusr1', bundler, folder, ENTRY], { stdio: 'ignore' })
     return true
   }
   return { ...content, fill }
@@ -60,13 +60,13 @@ function bundled({ root, isPackage }: Source, content: Content): Content {
 /** Whether a copy that `useCopy` made, on any machine, still has the files of `source`. */
 export function isCopyOf(source: Source, copy: string): boolean {
   return (
-    readNote(copy)?.root === source.root &&
+    readManifest(copy)?.root === source.root &&
     isUpToDate(files.ownFiles, source, copy, true) &&
     isUpToDate(files.packageFiles, source, dirname(dirname(copy)), true)
   )
 }
 
-/** Gives up the copy with this root. What this process has loaded goes on working. */
+/** Releases the copy with this root. Modules that this process has already loaded keep working. */
 export function leaveCopy(root: string): void {
   leave(root)
   leave(dirname(dirname(root)))
@@ -85,7 +85,7 @@ function copyOf(
       const listing = list(source)
       const before = look(root, listing, false)
       const isLinked = files.copyFiles(listing, root, folder, mayLink)
-      writeNote(folder, { ...source, version: version(), isLinked })
+      writeManifest(folder, { ...source, version: version(), isLinked })
       writeStamps(folder, look(root, listing, isLinked))
       return areSame(root, before)
     }
@@ -94,19 +94,23 @@ function copyOf(
 
 /**
  * Removes copies that no process on this machine uses.
- * @param isDone whether those of a clone or package are to go
+ * @param shouldRemove whether to remove the copies of the clone or package at this root
  */
-export async function removeCopies(home: string, isDone: (root: string) => boolean): Promise<void> {
-  const earlier = join(home, machineName())
-  const places = [join(home, machine()), earlier].flatMap((folder) =>
+export async function removeCopies(home: string, shouldRemove: (root: string) => boolean): Promise<void> {
+  const legacyFolder = join(home, machineName())
+  const cacheFolders = [join(home, machineFolder()), legacyFolder].flatMap((folder) =>
     existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : []
   )
-  for (const place of places) {
-    const [first] = foldersIn(place)
-    // Without a folder, the first copy is just being made.
-    if (first === undefined || !(dirname(place) === earlier || isDone(readNote(first)?.root ?? ''))) continue
-    await removeUnused(place)
-    if (foldersIn(place).length === 0) await rm(place, { recursive: true, force: true })
+  for (const cacheFolder of cacheFolders) {
+    const [first] = foldersIn(cacheFolder)
+    // An empty folder means that its first copy is still being made.
+    if (
+      first === undefined ||
+      !(dirname(cacheFolder) === legacyFolder || shouldRemove(readManifest(first)?.root ?? ''))
+    )
+      continue
+    await removeUnused(cacheFolder)
+    if (foldersIn(cacheFolder).length === 0) await rm(cacheFolder, { recursive: true, force: true })
   }
 }
 
@@ -119,8 +123,8 @@ function machineName(): string {
   }
 }
 
-/** The folder of this machine's copies. Jobs see its path, so it does not have the host's name as in version 0.2.0. */
-function machine(): string {
+/** The folder of this machine's copies. Jobs see its path, so the host name is hashed. Version 0.2.0 did not hash it. */
+function machineFolder(): string {
   return digest(machineName())
 }
 

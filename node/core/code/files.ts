@@ -1,7 +1,7 @@
 /** The files that a running node needs: lists and copies them. */
 import * as fs from 'node:fs'
 import { join } from 'node:path'
-import type { Source } from './note.ts'
+import type { Source } from './manifest.ts'
 
 /** Paths below the root. */
 export interface Listing {

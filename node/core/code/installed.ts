@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { isUpToDate, look as stampsOf } from './changes.ts'
 import { ownFiles } from './files.ts'
-import { readNote, type Source } from './note.ts'
+import { readManifest, type Source } from './manifest.ts'
 import { areSame, type Stamps } from './stamps.ts'
 import type { InstalledSchema } from './schema.ts'
 
@@ -34,10 +34,10 @@ export async function installedView(copy: string, freshMs = FRESH_MS): Promise<I
 }
 
 async function look(copy: string): Promise<InstalledView | undefined> {
-  const note = readNote(copy)
-  if (note === undefined) return undefined
-  const view = { folder: note.root, running: note.version }
-  return hasChanged(note, copy) ? { ...view, newer: await versionIn(note) } : view
+  const manifest = readManifest(copy)
+  if (manifest === undefined) return undefined
+  const view = { folder: manifest.root, running: manifest.version }
+  return hasChanged(manifest, copy) ? { ...view, newer: await versionIn(manifest) } : view
 }
 
 function hasChanged(source: Source, copy: string): boolean {

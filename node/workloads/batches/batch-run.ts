@@ -1,4 +1,4 @@
-/** The life of one batch: its file is checked, each line is asked, and the results become files. */
+/** Runs one batch: validates its input file, sends each request, and writes the output and error files. */
 import { rm } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Semaphore } from '../../core/semaphore.ts'
@@ -20,28 +20,30 @@ import type { ResultFile } from './result-file.ts'
 import { Results } from './results.ts'
 import type { DatasetRules } from '../../jobs/dataset-rules.ts'
 
-/** The questions under way have so much memory. Each takes this much at least, with its answer. */
-const [MAX_HELD_BYTES, LEAST_HELD_BYTES] = [128 * 1024 * 1024, 64 * 1024]
-/** A question waits for memory until the batch ends. Timers of Node can wait for 24 days. */
+/** The memory budget for all requests in flight. */
+const MAX_IN_FLIGHT_BYTES = 128 * 1024 * 1024
+/** A request counts as at least this large, to allow for its response. */
+const MIN_REQUEST_BYTES = 64 * 1024
+/** A request waits for memory until the batch ends. Node.js timers allow at most 24 days. */
 const NO_LIMIT_MS = 86_400_000 * 20
-/** How soon it is tried again on a full disk. */
+/** The delay before a retry when the disk is full. */
 const RETRY_MS = 1000
 
 export interface BatchParts {
   files: ClientFiles
   admit: DatasetRules['admit']
-  /** The service that has a model, among those that the owner of a batch may use. */
+  /** Finds the service that serves a model, among those that the batch's owner may use. */
   find: (model: string, guest: Guest | undefined) => Served | Refusal
-  /** Shows batches whose service was stopped. */
+  /** Lists batches whose service was stopped. */
   orphans: Pick<ShownBatches, 'join'>
   metrics: () => Promise<ServiceMetrics>
-  /** Undefined if the key was removed. */
+  /** Undefined if the API key was removed. */
   guest: (owner: string) => Promise<Guest | undefined>
 }
 
-/** Why a batch ends before all lines have a result. */
+/** Why a batch ends before all requests have a result. `left` means that the node is shutting down. */
 type End = 'expired' | 'cancelled' | 'left'
-const NOT_ASKED = {
+const NOT_EXECUTED = {
   expired: {
     code: 'batch_expired',
     message: 'This request could not be executed before the completion window expired.'
@@ -53,7 +55,7 @@ export class BatchRun implements Workload {
   readonly #parts: BatchParts
   readonly #state: SavedState<BatchRecord>
   readonly #results: Results
-  readonly #over = new AbortController()
+  readonly #stopped = new AbortController()
   #access: Access | undefined
   #end: End | undefined
   #running: Promise<void> = Promise.resolve()
@@ -89,7 +91,7 @@ export class BatchRun implements Workload {
     })
   }
 
-  /** Resolves when that is saved. What is under way ends soon after. */
+  /** Resolves once the cancellation is saved. Requests in flight end soon after. */
   async cancel(): Promise<void> {
     await this.#state.change(({ batch, ...record }) =>
       hasEnded(batch) || batch.status === BatchStatus.cancelling
@@ -106,10 +108,10 @@ export class BatchRun implements Workload {
   }
 
   #stop(end: End): void {
-    // A node that stops leaves the rest to its next life.
+    // Shutdown takes precedence: the node finishes the batch after its restart.
     if (end === 'left') this.#end = end
     else this.#end ??= end
-    this.#over.abort()
+    this.#stopped.abort()
   }
 
   async #run(): Promise<void> {
@@ -120,47 +122,55 @@ export class BatchRun implements Workload {
     const onRevoked = (): void => this.#stop('cancelled')
     guest?.revoked.addEventListener('abort', onRevoked)
     const endsAt = Math.min(batch.expires_at * 1000, guest?.record.expiresAt ?? Number.POSITIVE_INFINITY)
-    const late = setTimeout(() => this.#stop('expired'), Math.max(0, endsAt - Date.now()))
+    const expiryTimer = setTimeout(() => this.#stop('expired'), Math.max(0, endsAt - Date.now()))
     try {
-      if (batch.status === BatchStatus.validating && !(await this.#check(guest))) return
+      if (batch.status === BatchStatus.validating && !(await this.#validate(guest))) return
       await this.#results.open()
-      if (this.#end === undefined) await this.#answer(guest)
+      if (this.#end === undefined) await this.#sendRequests(guest)
       if (this.#end !== 'left') await this.#finish()
     } finally {
-      clearTimeout(late)
+      clearTimeout(expiryTimer)
       guest?.revoked.removeEventListener('abort', onRevoked)
     }
   }
 
-  /** @returns false if there is something wrong with the file */
-  async #check(guest: Guest | undefined): Promise<boolean> {
+  /** @returns false if the input file is invalid */
+  async #validate(guest: Guest | undefined): Promise<boolean> {
     const { files, find } = this.#parts
     const { input_file_id: file, endpoint } = this.batch
-    const faultOf = (model: string): string | undefined => {
+    const modelError = (model: string): string | undefined => {
       const found = find(model, guest)
       return 'status' in found ? found.message : undefined
     }
-    const input = await checkInput(files.path(file), endpoint, faultOf)
+    const input = await checkInput(files.path(file), endpoint, modelError)
     if ('errors' in input) {
       await this.#fail(input.errors)
       return false
     }
     const { total, model } = input
     await this.#save(({ request_counts: counts, status, ...batch }) => ({
-      ...{ ...batch, model, request_counts: { ...counts, total }, in_progress_at: nowS() },
+      ...batch,
+      model,
+      request_counts: { ...counts, total },
+      in_progress_at: nowS(),
       // It may have been cancelled meanwhile.
       status: status === BatchStatus.validating ? BatchStatus.inProgress : status
     }))
     return true
   }
 
-  async #answer(guest: Guest | undefined): Promise<void> {
+  async #sendRequests(guest: Guest | undefined): Promise<void> {
     const { files, find, metrics, orphans } = this.#parts
-    const { id, endpoint, model: asked, input_file_id: file } = this.batch
-    const { signal } = this.#over
-    const model = asked ?? ''
+    const { id, endpoint, model: requestedModel, input_file_id: file } = this.batch
+    const { signal } = this.#stopped
+    const model = requestedModel ?? ''
     const access = new Access({
-      ...{ path: endpoint, model, guest, signal, orphans, metrics: await metrics() },
+      path: endpoint,
+      model,
+      guest,
+      signal,
+      orphans,
+      metrics: await metrics(),
       // A guest must not learn which files this node's datasets have.
       checkRules: async (job) => (guest === undefined ? await this.#parts.admit(job, [files.path(file)]) : undefined),
       find: () => {
@@ -173,26 +183,26 @@ export class BatchRun implements Workload {
       }
     })
     this.#access = access
-    const held = new Semaphore(MAX_HELD_BYTES)
+    const memory = new Semaphore(MAX_IN_FLIGHT_BYTES)
     const suspects = new Queue()
-    const lines = new Set<Promise<void>>()
-    const run = async (ask: Ask, admission: Admission): Promise<void> => {
-      const result = await new LineRun(access, suspects).run(ask, admission)
+    const inFlight = new Set<Promise<void>>()
+    const run = async (request: Ask, admission: Admission): Promise<void> => {
+      const result = await new LineRun(access, suspects).run(request, admission)
       if (result !== undefined) await this.#results.add(result)
     }
     try {
-      for await (const ask of asksOf(files.path(file))) {
-        if (this.#results.has(ask.customId)) continue
-        const bytes = Math.max(LEAST_HELD_BYTES, ask.body.length)
-        const admission = (await held.acquire(bytes, NO_LIMIT_MS, signal)) ? await access.admit() : undefined
+      for await (const request of asksOf(files.path(file))) {
+        if (this.#results.has(request.customId)) continue
+        const bytes = Math.max(MIN_REQUEST_BYTES, request.body.length)
+        const admission = (await memory.acquire(bytes, NO_LIMIT_MS, signal)) ? await access.admit() : undefined
         if (admission === undefined) break
-        const line: Promise<void> = run(ask, admission).finally(() => {
-          held.release(bytes)
-          lines.delete(line)
+        const task: Promise<void> = run(request, admission).finally(() => {
+          memory.release(bytes)
+          inFlight.delete(task)
         })
-        lines.add(line)
+        inFlight.add(task)
       }
-      await Promise.all(lines)
+      await Promise.all(inFlight)
     } finally {
       access.close()
     }
@@ -200,16 +210,16 @@ export class BatchRun implements Workload {
 
   async #finish(): Promise<void> {
     const { input_file_id: file, request_counts: counts, status } = this.batch
-    const isWhole = counts.completed + counts.failed === counts.total && status !== BatchStatus.cancelling
+    const isComplete = counts.completed + counts.failed === counts.total && status !== BatchStatus.cancelling
     const end = this.#end === 'expired' || this.#end === 'cancelled' ? this.#end : undefined
-    if (isWhole) await this.#save((batch) => ({ ...batch, status: BatchStatus.finalizing, finalizing_at: nowS() }))
-    else if (end !== undefined) await this.#refuseRest(this.#parts.files.path(file), NOT_ASKED[end])
+    if (isComplete) await this.#save((batch) => ({ ...batch, status: BatchStatus.finalizing, finalizing_at: nowS() }))
+    else if (end !== undefined) await this.#failRemaining(this.#parts.files.path(file), NOT_EXECUTED[end])
     const { outputId, errorId } = this.#state.value
-    const output_file_id = await this.#adopt(outputId, this.#results.output, 'output')
-    const error_file_id = await this.#adopt(errorId, this.#results.errors, 'error')
-    // Its next life goes on here.
+    const output_file_id = await this.#publish(outputId, this.#results.output, 'output')
+    const error_file_id = await this.#publish(errorId, this.#results.errors, 'error')
+    // The node resumes here after its restart.
     if (this.#end === 'left') return
-    const ended = isWhole ? BatchStatus.completed : (end ?? BatchStatus.cancelled)
+    const ended = isComplete ? BatchStatus.completed : (end ?? BatchStatus.cancelled)
     const { request_counts, usage } = this.batch
     const results = { request_counts, usage, output_file_id, error_file_id }
     await this.#save((batch) => ({ ...batch, ...results, status: ended, [`${ended}_at`]: nowS() }))
@@ -217,16 +227,16 @@ export class BatchRun implements Workload {
     for (const { path } of [this.#results.output, this.#results.errors]) await rm(path, { force: true })
   }
 
-  async #refuseRest(path: string, error: { code: string; message: string }): Promise<void> {
+  async #failRemaining(path: string, error: { code: string; message: string }): Promise<void> {
     let last: Promise<void> | undefined
     for await (const { customId } of asksOf(path))
       if (!this.#results.has(customId)) last = this.#results.add({ customId, error })
-    // They are written in this order.
+    // Results are written in order, so it is enough to wait for the last.
     await last
   }
 
-  /** Makes results a file of the client. Null if there are none. */
-  async #adopt(id: string, { path, size }: ResultFile, kind: 'output' | 'error'): Promise<string | null> {
+  /** Adds a result file to the Files API and returns its ID, or null if it is empty. */
+  async #publish(id: string, { path, size }: ResultFile, kind: 'output' | 'error'): Promise<string | null> {
     if (size === 0) return null
     const { owner, keptS, batch } = this.#state.value
     const file = { filename: `${batch.id}_${kind}.jsonl`, purpose: 'batch_output', owner, keptS }
@@ -235,7 +245,7 @@ export class BatchRun implements Workload {
         await this.#parts.files.adopt(id, file, path, size)
         return id
       } catch {
-        // The disk is full. It can have room again at any time.
+        // The disk is full. Retry until there is space.
         await delay(RETRY_MS)
       }
     return null

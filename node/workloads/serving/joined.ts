@@ -14,7 +14,7 @@ import { modelsIn } from '../base/replicas/model-list.ts'
 import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
 import type { Served } from './gateway/target.ts'
-import { WaitingLine } from './gateway/waiting-line.ts'
+import { FairQueue } from './gateway/fair-queue.ts'
 import type { JoinedSchema } from './schema.ts'
 
 /** The other node has its own limits. This one keeps a slow service from filling the memory. */
@@ -33,7 +33,7 @@ export class Joined implements Served, Backend {
   readonly invitation: Invitation
   readonly id = 'inviting-node'
   readonly prefixes = new Prefixes()
-  readonly line = new WaitingLine()
+  readonly queue = new FairQueue()
   readonly limits = (): Limits => ({ maxRequests: MAX_REQUESTS, parallelRequests: MAX_REQUESTS })
   readonly spare = new Spare(this.limits)
   readonly load: Load

@@ -10,7 +10,7 @@ import type { Backends } from './gateway/forward.ts'
 import { HeldRequests } from './gateway/held-requests.ts'
 import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
-import { WaitingLine } from './gateway/waiting-line.ts'
+import { FairQueue } from './gateway/fair-queue.ts'
 import { affordable } from '../base/replicas/budget.ts'
 import type { Replica, ReplicaNode } from '../base/replicas/replica.ts'
 import { ReplicaSet } from '../base/replicas/replica-set.ts'
@@ -46,7 +46,7 @@ export interface ServiceOptions {
 
 export class Service implements Backends, Workload {
   readonly prefixes = new Prefixes()
-  readonly line = new WaitingLine()
+  readonly queue = new FairQueue()
   readonly spare = new Spare(() => this.limits())
   readonly #options: ServiceOptions
   readonly #state: SavedState<ServiceSetup>
@@ -77,7 +77,7 @@ export class Service implements Backends, Workload {
     })
     this.scaler = new Scaler({
       plan: () => this.setup,
-      takeRequests: () => this.replicas.all.reduce((sum, { load }) => sum + load.takeMean(), this.line.length),
+      takeRequests: () => this.replicas.all.reduce((sum, { load }) => sum + load.takeMean(), this.queue.length),
       held: () => this.#held.count,
       startMs: () => this.#startMs,
       forBatches: () => this.spare.replicas(this.#startMs),
@@ -213,7 +213,7 @@ export class Service implements Backends, Workload {
       this.#observe()
     }
     this.replicas.keepUp()
-    this.line.next()
+    this.queue.next()
     this.spare.next()
     this.#options.onChange()
   }

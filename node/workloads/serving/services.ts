@@ -284,9 +284,13 @@ export class Services extends Workloads<Service, ServiceSetup> {
 }
 
 function servedAs(name: string, backends: Omit<Served, 'name'>): Served {
-  const { models, prefixes, line, spare } = backends
+  const { models, prefixes, queue, spare } = backends
   return {
-    ...{ name, models, prefixes, line, spare },
+    name,
+    models,
+    prefixes,
+    queue,
+    spare,
     isGiven: (model) => backends.isGiven(model),
     hold: async (signal) => await backends.hold(signal),
     limits: () => backends.limits(),

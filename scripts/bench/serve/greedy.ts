@@ -1,10 +1,10 @@
 /**
  * How much longer 49 people wait for their answers if somebody else sends a hundred requests at a time and repeats each that is
- * refused. All of them have a key of their own. Clients and an engine with 25 places are simulated; the line in which requests wait
+ * refused. All of them have a key of their own. Clients and an engine with 25 places are simulated; the queue in which requests wait
  * is that of the gateway.
  */
 import { setImmediate } from 'node:timers/promises'
-import { WaitingLine } from '../../../node/workloads/serving/gateway/waiting-line.ts'
+import { FairQueue } from '../../../node/workloads/serving/gateway/fair-queue.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import type { Bench } from '../bench.ts'
 
@@ -31,7 +31,7 @@ interface Event {
 /** The mean time from a question of the 49 to its answer. */
 async function serve(seed: number, isBeside: boolean): Promise<number> {
   const stream = new Stream(seed, Purpose.workload)
-  const line = new WaitingLine()
+  const queue = new FairQueue()
   const over = new AbortController()
   const events = new Set<Event>()
   let [nowS, free, answers, sumS] = [0, PLACES, 0, 0]
@@ -42,17 +42,17 @@ async function serve(seed: number, isBeside: boolean): Promise<number> {
     return true
   }
   const ask = async (key: string, askedS: number): Promise<void> => {
-    const leave = line.enter(key)
+    const leave = queue.enter(key)
     if (take() === undefined) {
-      if (line.isOver(key, PLACES)) {
+      if (queue.isOver(key, PLACES)) {
         leave()
         return after(RETRY_S, () => void ask(key, askedS))
       }
-      if ((await line.wait(key, take, over.signal, MAX_WAIT_MS)) === undefined) return
+      if ((await queue.wait(key, take, over.signal, MAX_WAIT_MS)) === undefined) return
     }
     after(ANSWER_S * stream.exponential(), () => {
       free += 1
-      line.next()
+      queue.next()
       leave()
       if (key === GREEDY) return void ask(key, nowS)
       answers += 1

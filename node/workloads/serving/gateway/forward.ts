@@ -7,13 +7,13 @@ import { quickest, type Turn } from '../../base/replicas/load.ts'
 import type { Backend, Limits } from './backend.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
-import type { WaitingLine } from './waiting-line.ts'
+import type { FairQueue } from './fair-queue.ts'
 
 /** The replicas of one service. */
 export interface Backends {
   ready: () => readonly Backend[]
   prefixes: Prefixes
-  line: WaitingLine
+  queue: FairQueue
   /** For batches. */
   spare: Spare
   /** They can change while requests wait. */
@@ -51,7 +51,7 @@ interface Place {
  * @returns whether a replica has answered, and the client got all of it
  */
 export async function forward(backends: Backends, asked: ClientRequest, res: ServerResponse): Promise<boolean> {
-  const { line } = backends
+  const { queue } = backends
   const { key, digests, bodyFor, method, path, headers, signal } = asked
   const tried = new Set<Backend>()
   let refusal: Refusal | undefined
@@ -64,7 +64,7 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
     const backend = quickest(left, knowing, Math.min(maxRequests, parallelRequests))
     return backend && { backend, turn: backend.load.begin(), hasOthers: left.length > 1 }
   }
-  const leave = line.enter(key)
+  const leave = queue.enter(key)
   try {
     for (;;) {
       const place = take() ?? (await waitFor(take, backends, asked))
@@ -108,7 +108,7 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
       } finally {
         turn.end()
         backends.spare.went(backend)
-        line.next()
+        queue.next()
       }
     }
   } finally {
@@ -116,15 +116,15 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
   }
 }
 
-/** Waits in the line for a place, unless this key has more than its share. Undefined if there was none for too long. */
+/** Waits in the queue for a slot, unless this key has more than its share. Undefined if there was none for too long. */
 async function waitFor(
   take: () => Place | undefined,
   backends: Backends,
   { key, signal }: ClientRequest
 ): Promise<Place | Refusal | undefined> {
   const places = backends.ready().length * backends.limits().maxRequests
-  if (backends.line.isOver(key, places)) return busy(backends)
-  return await backends.line.wait(key, take, signal, MAX_WAIT_MS)
+  if (backends.queue.isOver(key, places)) return busy(backends)
+  return await backends.queue.wait(key, take, signal, MAX_WAIT_MS)
 }
 
 function giveUp(res: ServerResponse, signal: AbortSignal, refusal: Refusal): false {
@@ -153,6 +153,6 @@ function busy(backends: Backends): Refusal {
     code: 'busy',
     message: `all replicas are busy (${count} requests); try again, or add replicas with swarm serve scale`,
     retryAfterMs: Math.max(BUSY_RETRY_MS, ...delays),
-    mostRequests: backends.line.shareOf(ready.length * backends.limits().maxRequests)
+    mostRequests: backends.queue.shareOf(ready.length * backends.limits().maxRequests)
   }
 }

@@ -1,4 +1,4 @@
-/** The note in a copy of Swarm's files, which says where they come from. */
+/** The manifest of a copy of Swarm's files, which records where they come from. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replaceFileSync } from '../disk/replace-file.ts'
@@ -12,20 +12,19 @@ export interface Source {
   isPackage: boolean
 }
 
-/** What a copy says of itself. */
-export interface CopyNote extends Source {
+export interface CopyManifest extends Source {
   /** Version and commit, for people. Empty for packages. */
   version: string
   /** Whether the files are hard links, so that a change inside of one is seen in both places. */
   isLinked: boolean
 }
 
-const NOTE = 'copied-from.json'
+const MANIFEST = 'copied-from.json'
 const STAMPS = 'stamps.json'
 
 /** Undefined if this folder is no copy. */
-export function readNote(folder: string): CopyNote | undefined {
-  return readJsonSync<CopyNote>(join(folder, NOTE))
+export function readManifest(folder: string): CopyManifest | undefined {
+  return readJsonSync<CopyManifest>(join(folder, MANIFEST))
 }
 
 /** What the files were like where they come from. Undefined if this folder is no copy. */
@@ -35,8 +34,8 @@ export function readStamps(folder: string): Stamps | undefined {
   return Array.isArray(stamps) ? stamps : undefined
 }
 
-export function writeNote(folder: string, note: CopyNote): void {
-  writeFileSync(join(folder, NOTE), JSON.stringify(note))
+export function writeManifest(folder: string, manifest: CopyManifest): void {
+  writeFileSync(join(folder, MANIFEST), JSON.stringify(manifest))
 }
 
 /** Other processes may read the file at this moment. */
