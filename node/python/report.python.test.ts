@@ -9,7 +9,7 @@ const PROGRAM = `
 import swarm, sys
 
 # The node of this test may stand still for longer than a program waits for one.
-swarm._TIMEOUT_S = 120
+swarm._report._TIMEOUT_S = 120
 
 class Tensor:
     def __float__(self):

@@ -13,10 +13,10 @@ module("ray")
 module("ray.tune", Callback=object)
 module("ray.tune.result", AUTO_RESULT_KEYS=("pid", "config"))
 sys.path.insert(0, sys.argv[1])
-import swarm
+from swarm import _report
 from swarm._ray_tune import MetricsCallback
 reports = []
-swarm.report = lambda **report: reports.append(report)
+_report.report = lambda **report: reports.append(report)
 trials = [types.SimpleNamespace(is_finished=lambda ended=ended: ended) for ended in (True, False)]
 def pass_on(callback, result):
     callback.on_trial_result(iteration=1, trials=trials, trial=trials[1], result=result)

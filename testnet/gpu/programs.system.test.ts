@@ -95,7 +95,7 @@ test('the Trainer and a logger of Lightning send the scalars of the CPU run', as
 const REPORT = `
 import swarm, warnings
 from swarm._pieces import _plain
-swarm._TIMEOUT_S = 120
+swarm._report._TIMEOUT_S = 120
 warnings.simplefilter("error")
 x = torch.tensor([0.25, 0.5], device="cuda:1", requires_grad=True)
 swarm.report(step=torch.tensor(7).cuda(), loss=x.sum(), half=x[0].bfloat16())

@@ -3,7 +3,7 @@
 `python -m _swarm_call` gets the function in the variable SWARM_CALL, or in a file beside this one if it is large. What it returns
 or raises goes to a file in $SWARM_OUTPUT, or into the results of the pieces.
 
-`swarm` imports this module in jobs that have no cloudpickle, so `pickling` is imported where it is used.
+Older releases of `swarm` import this module in jobs that have no cloudpickle, so `pickling` is imported where it is used.
 """
 
 from __future__ import annotations
@@ -20,10 +20,7 @@ import traceback
 import zlib
 from typing import Any, Callable
 
-LARGE = "call.pickle"
-RESULT = "result.pickle"
-# Stands in the log before the traceback, which the caller gets with the exception.
-RAISED = "the function raised an exception:\n"
+from _swarm_call import LARGE, RAISED, RESULT
 
 
 def main() -> int:

@@ -9,7 +9,7 @@ from datetime import datetime, timezone
 
 from fsspec.spec import AbstractBufferedFile, AbstractFileSystem
 
-from swarm import storage
+from swarm import _storage as storage
 
 # A file that is being written moves from memory to the disk when it gets larger than this.
 _SPOOL_BYTES = 8 << 20

@@ -4,7 +4,7 @@ import contextlib
 
 from ray.train import UserCallback
 
-import swarm
+from swarm import _report
 
 # Programs that set RAY_TRAIN_CALLBACKS themselves may name it as it was called in version 0.1.0.
 # It uses internals that older versions of Ray lack.
@@ -22,6 +22,6 @@ class MetricsCallback(UserCallback):
         """Calls `swarm.report` with what the worker of rank 0 reported."""
         self._count += 1
         first = dict(metrics[0]) if metrics else {}
-        numbers = swarm._numbers(first)
+        numbers = _report.numbers_in(first)
         step = numbers.pop("step", numbers.get("epoch", self._count))
-        swarm.report(step=max(0, int(step)), **numbers)
+        _report.report(step=max(0, int(step)), **numbers)

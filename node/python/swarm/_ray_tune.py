@@ -3,7 +3,7 @@
 from ray.tune import Callback
 from ray.tune.result import AUTO_RESULT_KEYS
 
-import swarm
+from swarm import _report
 
 # Ray adds these to the results.
 LEFT_OUT = (*AUTO_RESULT_KEYS, "done", "trial_id", "should_checkpoint")
@@ -17,9 +17,9 @@ class MetricsCallback(Callback):
 
     def on_trial_result(self, iteration, trials, trial, result, **info):
         self._count += 1
-        own = swarm._numbers({name: value for name, value in result.items() if name not in LEFT_OUT})
+        own = _report.numbers_in({name: value for name, value in result.items() if name not in LEFT_OUT})
         ended = sum(one.is_finished() for one in trials)
-        swarm.report(step=self._count, **{"trials": len(trials), "trials_ended": ended, **own})
+        _report.report(step=self._count, **{"trials": len(trials), "trials_ended": ended, **own})
 
     def get_state(self):
         """What Ray Tune keeps of this with the search."""

@@ -19,7 +19,7 @@ import os
 from collections.abc import Callable
 from typing import Any
 
-import swarm
+from swarm import _report
 
 __all__ = ["TrialError", "is_rung", "load", "max_step", "number", "params", "report", "rungs", "save"]
 
@@ -67,16 +67,19 @@ def report(step: int, state: bytes | Callable[[], bytes] | None = None, **metric
     urgent = is_rung(step)
     if urgent and state is not None:
         save(step, state() if callable(state) else state)
-    return swarm._send(step, metrics, urgent)
+    return _report.send(step, metrics, urgent)
 
 
 def save(step: int, state: bytes) -> None:
     """Saves `state` (bytes) as the trial's checkpoint, replacing the previous one. Does nothing outside Swarm."""
     if not os.environ.get("SWARM_API"):
         return
+    # This imports `http.client`, which trials without checkpoints may never need.
+    from swarm import storage
+
     header = json.dumps({"step": int(step)}).encode() + b"\n"
     try:
-        swarm.storage.put(_KEY, header + bytes(state))
+        storage.put(_KEY, header + bytes(state))
     except OSError as error:
         raise TrialError(f"the checkpoint of step {step} could not be saved: {error}") from error
 
@@ -85,8 +88,10 @@ def load() -> tuple[int, bytes] | None:
     """Returns the latest checkpoint as (step, bytes), or None. Blocks while it is downloaded from another node."""
     if not os.environ.get("SWARM_API"):
         return None
+    from swarm import storage
+
     try:
-        checkpoint = swarm.storage.get(_KEY)
+        checkpoint = storage.get(_KEY)
     except FileNotFoundError:
         return None
     except OSError as error:

@@ -18,7 +18,6 @@ from typing import Any
 
 import _swarm_call
 from _swarm_call import fingerprints, library, pickling
-from _swarm_call.__main__ import LARGE
 from _swarm_call.library import cloudpickle
 from swarm._client import changes, notices, project, sources
 
@@ -65,7 +64,7 @@ class Packed:
         # As long as only a variable changes, providers have the files already.
         if len(text) <= _MAX_VARIABLE:
             return {"SWARM_CALL": text}
-        with open(os.path.join(own, LARGE), "wb") as file:
+        with open(os.path.join(own, _swarm_call.LARGE), "wb") as file:
             file.write(self._data)
         return {}
 

@@ -10,17 +10,17 @@ import functools
 import inspect
 import operator
 import os
-import pickle
 import sys
 import tempfile
 import types
 from collections.abc import Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, overload
 
-from _swarm_call.__main__ import RAISED, RESULT
+import _swarm_call
 from swarm._client import node, notices, place, submission
-from swarm._client.errors import JobError, RemoteTraceback
-from swarm._client.job import Job, in_thread, result_or_stop
+from swarm._client.job import Job, JobError, in_thread, result_or_stop
+from swarm._client.outcomes import read, returned, value_of
+from swarm._client.submission import FunctionWithFields, check_outside, is_inside, name_of
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec, Unpack
@@ -38,7 +38,7 @@ R = TypeVar("R")
 C = TypeVar("C")
 
 
-class Function(Generic[P, R, C]):
+class Function(FunctionWithFields, Generic[P, R, C]):
     """A remote function: each call runs in a separate job. `__wrapped__` is the original function."""
 
     def __init__(self, function: Callable[..., Any], fields: dict[str, Any]) -> None:
@@ -63,7 +63,7 @@ class Function(Generic[P, R, C]):
             return coroutine
         job: Job[Any] = self.start(*args, **kwargs)
         job._is_awaited = True
-        return follow(job, RAISED)
+        return follow(job, _swarm_call.RAISED)
 
     def start(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Starts the function remotely without waiting. Call `result()` on the returned job to wait for it."""
@@ -147,58 +147,6 @@ if TYPE_CHECKING:
         def __call__(self, function: Any, /) -> Any: ...
 
 
-def is_inside() -> bool:
-    """Whether this program runs in a job."""
-    return bool(os.environ.get("SWARM_API"))
-
-
-def check_outside() -> None:
-    if is_inside():
-        raise RuntimeError("a job cannot start other jobs: call the function directly, or use Ray in the job")
-
-
-def name_of(function: Callable[..., Any]) -> str:
-    """What the job is called."""
-    name = getattr(function, "__name__", "") or type(function).__name__
-    return "function" if name == "<lambda>" else name[:32]
-
-
-def value_of(ended: dict[str, Any]) -> Any:
-    """Returns or raises what a function has returned or raised in a job."""
-    return returned(ended, read(ended))
-
-
-def read(ended: dict[str, Any], kept_in: str | None = None) -> Any:
-    """The value or the exception of a call. If it is refused, the error names the file `kept_in`."""
-    from swarm._client import results
-
-    kept = "" if kept_in is None else f". The result is kept in {kept_in}"
-    if "value" not in ended:
-        try:
-            return results.loads(ended["error"] or b"N.")
-        except Exception:
-            # Its text tells what it was.
-            return None
-    try:
-        return results.loads(ended["value"])
-    except pickle.UnpicklingError as error:
-        raise pickle.UnpicklingError(f"{error}{kept}") from None
-    except ImportError as error:
-        raise ImportError(
-            f"the result needs a module that is missing here: {error}. Install it, or return plain values{kept}"
-        ) from error
-
-
-def returned(ended: dict[str, Any], value: Any) -> Any:
-    """Returns or raises what `read` has read."""
-    if "value" in ended:
-        return value
-    trace = RemoteTraceback(ended["traceback"])
-    if not isinstance(value, Exception):
-        raise RuntimeError(ended["traceback"].strip().rpartition("\n")[2]) from trace
-    raise value from trace
-
-
 def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
     """What the function of a job has returned or raised. `computed` is that of `Packed`."""
     if job._outcome is not None:
@@ -224,7 +172,7 @@ def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
 
 
 def _result_files(result: dict[str, Any]) -> list[str]:
-    paths = (os.path.join(each["folder"], RESULT) for each in result["providers"] if each["folder"])
+    paths = (os.path.join(each["folder"], _swarm_call.RESULT) for each in result["providers"] if each["folder"])
     return [path for path in paths if os.path.isfile(path)]
 
 

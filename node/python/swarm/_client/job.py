@@ -11,9 +11,8 @@ import threading
 from collections.abc import AsyncIterator, Generator, Iterator
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
-from _swarm_call.__main__ import RESULT
+import _swarm_call
 from swarm._client import node, notices
-from swarm._client.errors import JobError
 from swarm._client.submission import COMMAND
 
 if TYPE_CHECKING:
@@ -116,7 +115,7 @@ class Job(Generic[T]):
             if upload is not None and "problem" not in upload:
                 return FilesInBucket.of(self, upload["url"])
         paths = (path for each in folders for path in _paths(each))
-        return Files(path for path in paths if not (path.name == RESULT and self._is_call))
+        return Files(path for path in paths if not (path.name == _swarm_call.RESULT and self._is_call))
 
     def stop(self) -> None:
         """Stops the job. The files that it has saved are downloaded."""
@@ -139,6 +138,9 @@ class Job(Generic[T]):
             again = f"swarm job result {self.id} --output {upload['url']}"
             raise JobError(self, f"the result of {self.id} was not uploaded: {upload['problem']}; repeat with `{again}`")
 
+    def _error(self, text: str) -> JobError:
+        return JobError(self, text)
+
     def __await__(self) -> Generator[Any, None, T]:
         return in_thread(self.result).__await__()
 
@@ -146,9 +148,42 @@ class Job(Generic[T]):
         return f"<swarm job {self.id} {self.name!r}: {self.state}>"
 
     def _repr_html_(self) -> str:
-        from swarm._client.pictures import job_html
+        from swarm._client.pictures import table_html
 
-        return job_html(self)
+        view = self.view
+        rows = [("job", f"{view['name']} ({self.id})"), ("state", self.state)]
+        if view["members"]:
+            rows.append(("on", ", ".join(each["name"] for each in view["members"])))
+        rows += [(name, f"{value:g}" if isinstance(value, float) else str(value)) for name, value in self.progress.items()]
+        files = self._files()._repr_html_() if view["phase"] == "ended" and "startedAt" in view else ""
+        return table_html(rows) + files
+
+
+class JobError(RuntimeError):
+    """Raised when a job does not succeed. The `job` attribute gives access to its log and files."""
+
+    def __init__(self, job: Job[Any], text: str = "") -> None:
+        self.job = job
+        super().__init__(text or _failure_text(job))
+
+
+# Tracebacks and pickles use the public name.
+JobError.__module__ = "swarm"
+
+
+def _failure_text(job: Job[Any]) -> str:
+    view = job.view
+    outcome = view["outcome"]
+    what = outcome["detail"] or outcome["cause"]
+    if outcome["cause"] == "succeeded":
+        what = f"its result has not been downloaded yet; run `swarm job result {job.id}`"
+    elif outcome["cause"] == "no-provider":
+        what = "no provider accepted it"
+    elif outcome["cause"] == "failed" and outcome["exitCode"] > 0:
+        what = f"the program exited with code {outcome['exitCode']}"
+    advice = node.ask("GET", f"jobs/{node.part(job.id)}/advice")["lines"]
+    lines = [f"{view['name']} ({job.id}): {what}", *map(node.python_words, advice)]
+    return "\n".join([*lines, f"for details, run `swarm job show {job.id}`"])
 
 
 def _paths(listed: dict[str, Any]) -> list[pathlib.Path]:

@@ -18,8 +18,9 @@ from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
 from swarm._client import node, notices, submission
 from swarm._client.fields import Fields
-from swarm._client.functions import Function, check_outside, name_of, read, returned
 from swarm._client.job import each_in_thread, in_thread
+from swarm._client.outcomes import read, returned
+from swarm._client.submission import FunctionWithFields, check_outside, name_of
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -59,9 +60,9 @@ def map(
         if not 1e-6 <= max_cost < 1e9:
             raise ValueError(f"max_cost is {max_cost}, and must be a number of credits above 0")
         limits["maxCostMicro"] = round(max_cost * 1e6)
-    if isinstance(function, Function):
+    if isinstance(function, FunctionWithFields):
         return start_map(function.__wrapped__, items, chunksize, {**function._fields, **fields}, **limits)
-    if isinstance(function, functools.partial) and isinstance(function.func, Function):
+    if isinstance(function, functools.partial) and isinstance(function.func, FunctionWithFields):
         bound = functools.partial(function.func.__wrapped__, *function.args, **function.keywords)
         return start_map(bound, items, chunksize, {**function.func._fields, **fields}, **limits)
     return start_map(function, items, chunksize, fields, **limits)

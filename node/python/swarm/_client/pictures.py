@@ -5,10 +5,7 @@ from __future__ import annotations
 import base64
 import html
 import pathlib
-from typing import Any, NoReturn
-
-from swarm._client.errors import JobError
-from swarm._client.job import Job
+from typing import Any, NoReturn, Protocol
 
 _KINDS = {
     ".png": "image/png",
@@ -38,20 +35,28 @@ class Files(tuple[pathlib.Path, ...]):
         return f"<div>{''.join(shown)}</div><ul>{''.join(names)}{more}</ul>"
 
 
+class _Job(Protocol):
+    """What this module needs of `swarm.Job`."""
+
+    id: str
+
+    def _error(self, text: str) -> Exception: ...
+
+
 class FilesInBucket(Files):
     """The result of a direct upload. Waiting for it succeeds, but reading it raises, so that it cannot pass for empty."""
 
-    _job: Job[Any]
+    _job: _Job
     _url: str
 
     @classmethod
-    def of(cls, job: Job[Any], url: str) -> FilesInBucket:
+    def of(cls, job: _Job, url: str) -> FilesInBucket:
         files = cls()
         files._job, files._url = job, url
         return files
 
     def _refuse(self, *_: Any) -> NoReturn:
-        raise JobError(self._job, f'{self!r}: read it there, or submit with result="both" to get a local copy')
+        raise self._job._error(f'{self!r}: read it there, or submit with result="both" to get a local copy')
 
     __iter__ = __len__ = __getitem__ = __contains__ = __add__ = __radd__ = _refuse
 
@@ -62,15 +67,9 @@ class FilesInBucket(Files):
         return f"<p>{html.escape(repr(self))}</p>"
 
 
-def job_html(job: Job[Any]) -> str:
-    view = job.view
-    rows: list[tuple[str, str]] = [("job", f"{view['name']} ({job.id})"), ("state", job.state)]
-    if view["members"]:
-        rows.append(("on", ", ".join(each["name"] for each in view["members"])))
-    rows += [(name, f"{value:g}" if isinstance(value, float) else str(value)) for name, value in job.progress.items()]
+def table_html(rows: list[tuple[str, str]]) -> str:
     cells = "".join(f"<tr><th>{html.escape(name)}</th><td>{html.escape(text)}</td></tr>" for name, text in rows)
-    files = job._files()._repr_html_() if view["phase"] == "ended" and "startedAt" in view else ""
-    return f"<table>{cells}</table>{files}"
+    return f"<table>{cells}</table>"
 
 
 def _picture(path: pathlib.Path) -> str:

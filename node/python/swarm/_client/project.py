@@ -25,7 +25,7 @@ def is_own_file(name: str, file: Any) -> bool:
     return isinstance(file, str) and file.endswith(".py") and _is_own_path(name, os.path.abspath(file))
 
 
-@functools.cache
+@functools.lru_cache(maxsize=None)  # noqa: UP033, since images may have Python 3.8
 def _is_own_path(name: str, path: str) -> bool:
     parts = path.split(os.sep)
     if name.partition(".")[0] in _SWARM or path.startswith(_STANDARD) or _PACKAGES.intersection(parts):
@@ -34,7 +34,7 @@ def _is_own_path(name: str, path: str) -> bool:
     return "/".join(parts[-depth:]) not in _installed_in(os.sep.join(parts[:-depth]))
 
 
-@functools.cache
+@functools.lru_cache(maxsize=None)  # noqa: UP033, since images may have Python 3.8
 def _installed_in(folder: str) -> set[str]:
     """The files that `pip install --target` has put into a folder."""
     try:

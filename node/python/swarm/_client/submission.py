@@ -10,7 +10,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Callable
 
 from swarm._client import hub, node, notices
 from swarm._client.fields import Fields
@@ -28,6 +28,29 @@ _ANY = {
     **{"nodes": 1, "cpus": 0, "memoryMib": 0, "maxPriceMicroPerGpuHour": 0, "acceptClaimed": True},
     **{"region": "", "ray": "", "python": "", "termMs": 1, "durationMs": 0},
 }
+
+
+class FunctionWithFields:
+    """A function with the fields of its jobs: the base of `swarm.Function`."""
+
+    __wrapped__: Callable[..., Any]
+    _fields: dict[str, Any]
+
+
+def is_inside() -> bool:
+    """Whether this program runs in a job."""
+    return bool(os.environ.get("SWARM_API"))
+
+
+def check_outside() -> None:
+    if is_inside():
+        raise RuntimeError("a job cannot start other jobs: call the function directly, or use Ray in the job")
+
+
+def name_of(function: Callable[..., Any]) -> str:
+    """What the job is called."""
+    name = getattr(function, "__name__", "") or type(function).__name__
+    return "function" if name == "<lambda>" else name[:32]
 
 
 def working_folder(fields: Mapping[str, Any]) -> str:
