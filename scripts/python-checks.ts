@@ -1,10 +1,10 @@
-/** Lints all Python of the project, and checks the types of the package `swarm`: see pyproject.toml. */
+/** Lints the project's Python and checks its types. pyproject.toml lists the exceptions. */
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { pythonWith } from './python-tools.ts'
 import { ROOT } from './root.ts'
 
-const REQUIREMENTS = join(ROOT, 'scripts', 'python-checks.txt')
+export const REQUIREMENTS: string = join(ROOT, 'scripts', 'python-checks.txt')
 const COMMANDS = [['ruff', 'check', '--quiet', '--output-format', 'concise', '.'], ['mypy']]
 
 /** Returns a text for each problem. Without a Python that can install the tools, that is one, with the command that helps. */

@@ -7,10 +7,15 @@ import { execa } from 'execa'
 import { findPython } from '../node/lease/environment/python.ts'
 import { ROOT } from './root.ts'
 
+/** The virtual environment for a requirements file. It exists once `pythonWith` has installed it. */
+export function environmentFor(requirements: string): string {
+  const digest = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12)
+  return join(ROOT, 'node_modules', '.cache', `${basename(requirements, '.txt')}-${digest}`)
+}
+
 /** Returns the path of a Python that has the packages of this requirements file. */
 export async function pythonWith(requirements: string): Promise<string> {
-  const digest = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12)
-  const folder = join(ROOT, 'node_modules', '.cache', `${basename(requirements, '.txt')}-${digest}`)
+  const folder = environmentFor(requirements)
   if (!existsSync(folder)) {
     const { executable } = await findPython()
     const making = `${folder}.new`
