@@ -154,6 +154,8 @@ const DOCUMENTS: ReadonlyArray<readonly [string, () => string]> = [
   ['charts/swarm/prometheus-rules.yaml', prometheusRules]
 ]
 
+export const DOCUMENT_FILES: readonly string[] = DOCUMENTS.map(([file]) => file)
+
 function read(name: string): string {
   try {
     return readFileSync(join(ROOT, name), 'utf8')
@@ -169,8 +171,7 @@ export function staleDocuments(): string[] {
   )
 }
 
-/** Writes all files, and returns their paths. */
-export function writeDocuments(): string[] {
+/** Writes all files. */
+export function writeDocuments(): void {
   for (const [file, text] of DOCUMENTS) writeFileSync(join(ROOT, file), text())
-  return DOCUMENTS.map(([file]) => file)
 }

@@ -7,13 +7,20 @@ import { globSync, mkdtempSync, mkdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { execa } from 'execa'
-import { writeDocuments } from './config-docs.ts'
-import { writeSchemas } from './schemas.ts'
+import { DOCUMENT_FILES, writeDocuments } from './config-docs.ts'
+import { SCHEMA_FILES, writeSchemas } from './schemas.ts'
 import { ROOT } from './root.ts'
 
 /** The generated files in `FOLDER`. */
 const FILES = ['swarm.js', 'swarm.d.ts']
 const FOLDER = join(ROOT, 'proto', 'gen')
+
+/** Every file that `npm run gen` writes, relative to the repository. */
+export const GENERATED_FILES: readonly string[] = [
+  ...FILES.map((file) => `proto/gen/${file}`),
+  ...DOCUMENT_FILES,
+  ...SCHEMA_FILES
+]
 
 /** Flags of pbjs. `--force-number` affects only the types; the codec switches Long off at run time. */
 const PBJS_FLAGS = [
@@ -76,6 +83,7 @@ function readOrEmpty(file: string): string {
 
 if (import.meta.main) {
   await generate(FOLDER)
-  const written = [...FILES.map((file) => `proto/gen/${file}`), ...writeDocuments(), ...writeSchemas()]
-  console.log(`wrote ${written.join(', ')}`)
+  writeDocuments()
+  writeSchemas()
+  console.log(`wrote ${GENERATED_FILES.join(', ')}`)
 }

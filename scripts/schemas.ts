@@ -24,6 +24,8 @@ const FILES: ReadonlyArray<readonly [string, () => string]> = [
   [CLIENT_TYPES, clientTypes]
 ]
 
+export const SCHEMA_FILES: readonly string[] = FILES.map(([file]) => file)
+
 /** A schema's text as the formatter would write it: lists of words are on one line if it has at most 120 characters. */
 function schemaText(schema: () => unknown): string {
   const words = /^(.*)\[\n\s+("[^"\n]*"(?:,\n\s+"[^"\n]*")*)\n\s+\](,?)$/gm
@@ -49,8 +51,7 @@ function readOrEmpty(file: string): string {
   }
 }
 
-/** Writes all schemas, and returns their paths. */
-export function writeSchemas(): string[] {
+/** Writes all schemas. */
+export function writeSchemas(): void {
   for (const [file, text] of FILES) writeFileSync(join(ROOT, file), text())
-  return FILES.map(([file]) => file)
 }
