@@ -33,7 +33,7 @@ import {
   encodeStopConnect,
   isStopAccepted
 } from '../../node/network/p2p/relay/relay-wire.ts'
-import * as mirror from '../../node/network/paths/mirror-wire.ts'
+import * as stun from '../../node/network/paths/stun-wire.ts'
 import * as probe from '../../node/network/paths/probe-wire.ts'
 import * as relay from '../../node/network/relay/wire.ts'
 import { indexIn } from '../../node/files/storage/entry.ts'
@@ -276,14 +276,14 @@ export const WIRE_PARSERS: readonly Parser[] = [
     parse: readProbe
   },
   {
-    name: 'mirror',
+    name: 'stun',
     samples: [
-      mirror.encodeRequest({ id, fromOtherPort: true }),
-      mirror.encodeReply({ id, mapped: endpoint, otherPort: 5 }),
-      mirror.encodeReply({ id, mapped: { address: '2001:db8::1', port: 9 }, otherPort: undefined })
+      stun.encodeRequest({ id, fromOtherPort: true }),
+      stun.encodeReply({ id, mapped: endpoint, otherPort: 5 }),
+      stun.encodeReply({ id, mapped: { address: '2001:db8::1', port: 9 }, otherPort: undefined })
     ],
     maxBytes: DATAGRAM_BYTES,
-    parse: (input) => [mirror.decodeRequest(input), mirror.decodeReply(input)]
+    parse: (input) => [stun.decodeRequest(input), stun.decodeReply(input)]
   },
   {
     name: 'relay',

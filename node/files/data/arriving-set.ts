@@ -44,8 +44,8 @@ export interface ArrivingSetOptions {
   sources: readonly BlobSource[]
   /** The source that is the job's requester. */
   requester: string
-  /** Who keeps the set, if it is the result of an earlier job. The requester is asked only if these do not answer. */
-  mirrors?: readonly BlobSource[]
+  /** The set's holders, if it is the result of an earlier job. The requester is asked only if these do not answer. */
+  holderSources?: readonly BlobSource[]
   /** The model hub as a source, for a set whose files are there. Undefined if this node asks none. */
   hub?: ((manifest: Manifest) => BlobSource | undefined) | undefined
   /** The bucket or web server as a source. Undefined if this node may not ask it: the requester then passes the files on. */
@@ -303,15 +303,15 @@ export class ArrivingSet implements ServedSet {
     return [...first, ...nodes.filter(({ id }) => asksAll || id !== this.#options.requester)]
   }
 
-  /** The hub, or who keeps the result of an earlier job. With these, the files need not pass through the requester. */
+  /** The hub, or the holders of an earlier job's result. With these, the files need not pass through the requester. */
   get #firstSources(): readonly BlobSource[] {
     if (this.#isStoreRefused) return []
-    return this.#hub === undefined ? (this.#options.mirrors ?? []) : [this.#hub]
+    return this.#hub === undefined ? (this.#options.holderSources ?? []) : [this.#hub]
   }
 
   async #fetchManifest(): Promise<Manifest> {
-    const { signal, mirrors = [] } = this.#options
-    const sources = [...this.#sources.values(), ...mirrors]
+    const { signal, holderSources = [] } = this.#options
+    const sources = [...this.#sources.values(), ...holderSources]
     return await this.#retry(async () => await fetchManifest(this.address, sources, signal))
   }
 

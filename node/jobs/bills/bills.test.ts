@@ -59,7 +59,7 @@ test('marking settles exactly the receipts of the statement, once, and can be un
   t.deepEqual(await bills.statement('anna'), overlapping)
 })
 
-test('the other side sees the mirrored total, and refuses what it has paid before', async (t) => {
+test('the other side sees the opposite total, and refuses what it has paid before', async (t) => {
   const shared = [hour(LAB, ANNA, 100), hour(ANNA, LAB, 30)]
   const [lab, anna] = [await openBooks(t, LAB, shared), await openBooks(t, ANNA, shared)]
   const statement = await lab.bills.statement('anna')

@@ -172,7 +172,7 @@ export class ReachWatch {
     this.#loading = import('../../network/p2p/port-mapping/port-mapper.ts').then(({ PortMapper }) => {
       this.#mapper = new PortMapper({ file })
       void this.#mapper.open('tcp', port)
-      // Peers use this UDP port to learn their mapped address (`node/network/paths/mirror.ts`).
+      // Peers use this UDP port to learn their mapped address (`node/network/paths/stun-client.ts`).
       void this.#mapper.open('udp', port)
       this.#askForMeshPort()
       return this.#mapper

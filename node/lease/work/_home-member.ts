@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import type { TunnelPeerSpec } from '../../../protocol/effects.ts'
 import type { Endpoint, UdpReach } from '../../../protocol/messages/messages.ts'
 import { type DatagramPort, datagramPort } from '../../network/paths/datagram-port.ts'
-import { Mirror } from '../../network/paths/mirror-server.ts'
+import { StunServer } from '../../network/paths/stun-server.ts'
 import { namesOf } from '../../machine/privileged/names.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
 import { ownAddresses } from '../../network/wireguard/endpoints.ts'
@@ -15,7 +15,7 @@ import { jobName } from './names.ts'
 
 /** How a member is made. */
 export interface MemberOptions {
-  mirrors: Endpoint[]
+  stunServers: Endpoint[]
   /** This member's port at a relay. */
   relay?: Endpoint
   /** What UDP can do there. */
@@ -46,7 +46,7 @@ const waiting = new Set<() => void>()
 const lease = { lease: `${JOB}/1`, epoch: 1 }
 
 const methods = {
-  mirror: async () => (await Mirror.start(0))?.port,
+  startStunServer: async () => (await StunServer.start(0))?.port,
 
   /** Two ports that pass on to each other what two members send there. */
   relay: async () => {
@@ -73,7 +73,7 @@ const methods = {
       ports: new MeshPorts(),
       meshAddresses: () => ownAddresses(),
       natTraversal: {
-        mirrors: () => options.mirrors,
+        stunServers: () => options.stunServers,
         udp: () => options.udp ?? '',
         tunnelRelays: () => (options.relay === undefined ? [] : [{ peer: 'relay', rttUs: 0, ...options.relay }]),
         relayJoiner: () => async (relay, _, port) => {

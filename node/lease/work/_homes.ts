@@ -18,13 +18,13 @@ import type { MemberOptions } from './_home-member.ts'
  */
 export type Router = 'easy' | 'hard' | 'blocked' | 'none'
 
-/** A network of homes and one public host, which is a mirror. Hosts without a router have IPv6, too. */
+/** A network of homes and one public host, which is a STUN server. Hosts without a router have IPv6, too. */
 export class Homes {
   readonly #mark = `swt-${process.pid}-${randomBytes(2).toString('hex')}`
   readonly #namespaces: string[] = []
   readonly #routers: Router[]
   readonly #t: ExecutionContext
-  mirror: Endpoint = { address: '', port: 0 }
+  stunServer: Endpoint = { address: '', port: 0 }
   /** A port for each of two members at a relay. */
   relay: Endpoint[] = []
 
@@ -44,7 +44,7 @@ export class Homes {
     for (const [index, router] of [...routers, 'none' as const].entries()) await homes.#addHome(index, router)
     const host = homes.process(routers.length)
     const address = homes.publicAddress(routers.length)
-    homes.mirror = { address, port: (await host.call('mirror')) as number }
+    homes.stunServer = { address, port: (await host.call('startStunServer')) as number }
     homes.relay = ((await host.call('relay')) as number[]).map((port) => ({ address, port }))
     return homes
   }

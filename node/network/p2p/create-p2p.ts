@@ -137,7 +137,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const memory = createPeerMemory(node, rules)
   const publicPeers = createPublicPeers(node, profileName)
   const openStream = createOpenStream(node, memory, publicPeers.relays)
-  const direct = createDirect(node, { upgrader: node.services.upgrader, mirrors: publicPeers.mirrors })
+  const direct = createDirect(node, { upgrader: node.services.upgrader, stunServers: publicPeers.stunServers })
   const openBulkStream = preferDirect(openStream, direct)
   const views = createPeerViews(node, wallMs)
   const closest = createClosestFinder(identity.peer, node.services.dht)
@@ -310,7 +310,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       pushAddresses()
     },
     joinAddresses: () => reach.joinAddresses(),
-    mirrors: () => publicPeers.mirrors(),
+    stunServers: () => publicPeers.stunServers(),
     tunnelRelays: () => publicPeers.tunnelRelays(),
     joinFailures: () => {
       // Addresses from invitations are not bootstrap nodes, but an isolated node must still report their proxy errors.

@@ -109,8 +109,8 @@ export interface P2p {
   forwarded(endpoint: Endpoint | undefined): void
   /** Addresses for others to join through: this node's own if it is public, else those of up to three public nodes. */
   joinAddresses(): string[]
-  /** Endpoints of connected mirrors: public nodes that report a UDP socket's mapped address, like STUN servers. */
-  mirrors(): Endpoint[]
+  /** Endpoints of the connected public nodes that report a UDP socket's mapped address. */
+  stunServers(): Endpoint[]
   /** Connected public nodes that relay tunnels, the nearest first, with the measured round trip. At most 16. */
   tunnelRelays(): RelayPoint[]
   /** Bootstraps that could not be reached, with the reason. */

@@ -24,7 +24,7 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
 import { wire } from '../../../proto/wire.ts'
 import type { Endpoint, RelayPoint } from '../../../protocol/messages/messages.ts'
-import { plainAddress, readAddress } from './mirror-wire.ts'
+import { plainAddress, readAddress } from './stun-wire.ts'
 
 /** The probe protocol's version, sent as `paths` in TunnelOffer and TunnelAnswer. */
 export const PATHS_VERSION = 1

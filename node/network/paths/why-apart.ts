@@ -1,10 +1,10 @@
 /** Explains to the user why two members of a job cannot connect, and what to do about it. */
 import { UdpReach } from '../../../protocol/messages/messages.ts'
-import type { UdpView } from './mirror.ts'
+import type { UdpView } from './stun-client.ts'
 
 /** The diagnostics of a tunnel that timed out. */
 export interface ApartFacts {
-  /** A fresh NAT detection result. Absent if no mirror (STUN server) is known. */
+  /** A fresh NAT detection result. Absent if no STUN server is known. */
   view?: UdpView | undefined
   /** Whether pings succeeded, although the WireGuard handshake did not. */
   isFound: boolean

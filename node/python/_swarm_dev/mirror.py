@@ -1,4 +1,4 @@
-"""Answers the requests of `node/app/cli/dev-sync/mirror.ts` in their order: `mirror.py WORK SENT LAYER`.
+"""Answers the requests of `node/app/cli/dev-sync/remote-tree.ts` in their order: `mirror.py WORK SENT LAYER`.
 
 Requests and answers are lines of JSON. Blocks of content follow a `put`, each behind its length in four bytes, and an
 empty one ends them.

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { isTemporary } from './local-tree.ts'
-import type { Mirror } from './mirror.ts'
+import type { RemoteTree } from './remote-tree.ts'
 import { ABSENT } from './version.ts'
 
 /** A backup is seconds old. An even older version would only cause a needless conflict copy. */
@@ -29,10 +29,10 @@ export class Baseline {
   }
 
   /** A later attempt starts from the upload and a backup, which may lack the last edits and lacks all deletions. */
-  async connect(mirror: Mirror, attempt: number): Promise<void> {
-    this.#uploaded ??= new Map((await mirror.ask('uploaded')).filter(([path]) => !isTemporary(path)))
+  async connect(remote: RemoteTree, attempt: number): Promise<void> {
+    this.#uploaded ??= new Map((await remote.ask('uploaded')).filter(([path]) => !isTemporary(path)))
     if (attempt === this.#attempt) return
-    const versions = await mirror.ask('versions', [...this.#edited.keys()])
+    const versions = await remote.ask('versions', [...this.#edited.keys()])
     for (const [at, [path, edited]] of [...this.#edited].entries()) {
       const found = versions[at] ?? ABSENT
       if ([ABSENT, this.#uploaded.get(path), ...edited.earlier].includes(found)) edited.possible = [found]

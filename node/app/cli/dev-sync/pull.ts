@@ -8,7 +8,7 @@ import { IGNORE_FILES } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
 import { pathProblem, targetProblem } from '../../../files/archive/names.ts'
 import { isTemporary, type LocalTree } from './local-tree.ts'
-import type { Mirror } from './mirror.ts'
+import type { RemoteTree } from './remote-tree.ts'
 import { names, type Sides } from './push.ts'
 import { ABSENT, FOLDER, infoOf, isFile, versionOf } from './version.ts'
 import { endOfLink } from '../copy/links.ts'
@@ -35,15 +35,15 @@ interface Change {
 }
 
 export async function pull(sides: Sides, { paths, dryRun }: PullRequest): Promise<Pulled> {
-  const { tree, baseline, mirror } = sides
+  const { tree, baseline, remote } = sides
   const isWanted = (path: string): boolean => paths.length === 0 || paths.some((top) => isWithin(top, path))
   const remoteOnly = paths.filter((path) => path !== '' && !tree.entries.has(path))
-  const unknown = await mirror.ask('missing', remoteOnly)
+  const unknown = await remote.ask('missing', remoteOnly)
   const failed = unknown.map((path) => ({ path, reason: 'it does not exist in the session' }))
-  const deleted = await mirror.ask('missing', [...tree.entries.keys()].filter(isWanted))
+  const deleted = await remote.ask('missing', [...tree.entries.keys()].filter(isWanted))
   const pulled: Pulled = { files: [], deleted, ignored: [], failed }
   const sizes = new Map<string, number>()
-  const changed = (await mirror.ask('changed')).filter(([path]) => isWanted(path) && !isTemporary(path))
+  const changed = (await remote.ask('changed')).filter(([path]) => isWanted(path) && !isTemporary(path))
   for (const top of remoteOnly)
     if (!unknown.includes(top) && !changed.some(([path]) => isWithin(top, path)))
       failed.push({ path: top, reason: 'it is empty, a build product, a cache or in a volume; use swarm job cp' })
@@ -55,7 +55,7 @@ export async function pull(sides: Sides, { paths, dryRun }: PullRequest): Promis
     else pulled.ignored.push(path)
   }
   refuseLarge([...sizes].filter(([path, size]) => size !== tree.entries.get(path)?.sizeBytes))
-  const versions = await mirror.ask('versions', [...sizes.keys()])
+  const versions = await remote.ask('versions', [...sizes.keys()])
   const links = new Map<string, string>()
   for (const [at, path] of [...sizes.keys()].entries())
     if (versions[at]?.startsWith('l')) links.set(path, versions[at].slice(1))
@@ -79,10 +79,10 @@ export async function pull(sides: Sides, { paths, dryRun }: PullRequest): Promis
 }
 
 /** The local paths that were changed or deleted in the session. Call it after a push. */
-export async function diverged({ tree, baseline, mirror }: Sides): Promise<string[]> {
-  const touched = new Set([...(await mirror.ask('touched')), ...baseline.edited()])
+export async function diverged({ tree, baseline, remote }: Sides): Promise<string[]> {
+  const touched = new Set([...(await remote.ask('touched')), ...baseline.edited()])
   const paths = [...touched].filter((path) => tree.entries.has(path)).toSorted()
-  const versions = await mirror.ask('versions', paths)
+  const versions = await remote.ask('versions', paths)
   return paths.filter((path, at) => versions[at] !== tree.version(path))
 }
 
@@ -122,7 +122,7 @@ function refuseLarge(files: Array<[string, number]>): void {
   throw new Error(`the changes exceed ${formatMib(maxBytes)} (${largest}); name the paths that you want`)
 }
 
-async function fetchChange({ tree, baseline, mirror }: Sides, change: Change): Promise<void> {
+async function fetchChange({ tree, baseline, remote }: Sides, change: Change): Promise<void> {
   const { path, version } = change
   const isLink = version.startsWith('l')
   if (!isLink && !isFile(version)) throw new Error('it cannot be read')
@@ -137,7 +137,7 @@ async function fetchChange({ tree, baseline, mirror }: Sides, change: Change): P
   try {
     if (isLink) await symlink(bytesOf(version.slice(1)), fresh)
     else {
-      await writeFile(fresh, remoteBlocks(mirror, change), { flag: 'wx', flush: true })
+      await writeFile(fresh, remoteBlocks(remote, change), { flag: 'wx', flush: true })
       const before = infoOf(target)
       const mode = Number((before?.isFile() ? before : infoOf(fresh))?.mode) & 0o666
       await chmod(fresh, version.startsWith('x') ? mode | ((mode & 0o444) >> 2) : mode)
@@ -152,9 +152,9 @@ async function fetchChange({ tree, baseline, mirror }: Sides, change: Change): P
   }
 }
 
-async function* remoteBlocks(mirror: Mirror, { path, sizeBytes }: Change): AsyncGenerator<Buffer> {
+async function* remoteBlocks(remote: RemoteTree, { path, sizeBytes }: Change): AsyncGenerator<Buffer> {
   for (let offset = 0; offset < sizeBytes; ) {
-    const block = Buffer.from(await mirror.ask('read', path, offset), 'base64')
+    const block = Buffer.from(await remote.ask('read', path, offset), 'base64')
     if (block.length === 0) return
     offset += block.length
     yield block

@@ -5,7 +5,7 @@ import { pathIn, shownName } from '../../../files/archive/byte-names.ts'
 import { bytes, count } from '../../format/units.ts'
 import type { Baseline } from './baseline.ts'
 import type { LocalTree } from './local-tree.ts'
-import type { Mirror } from './mirror.ts'
+import type { RemoteTree } from './remote-tree.ts'
 import { ABSENT, infoOf, isFile } from './version.ts'
 
 /** Beyond these, the user could start a program before everything has arrived. */
@@ -16,7 +16,7 @@ const MAX_TRIES = 5
 export interface Sides {
   tree: LocalTree
   baseline: Baseline
-  mirror: Mirror
+  remote: RemoteTree
   /** Rejects if the rule of a dataset keeps one of these files from the job's providers. */
   admit: (files: string[]) => Promise<void>
   /** Gets what the user has to know. */
@@ -43,20 +43,20 @@ export async function push(sides: Sides): Promise<string[]> {
 }
 
 /** Resolves with the files that changed while they were read. @param paths parents first */
-async function send({ tree, baseline, mirror, admit, notify }: Sides, paths: string[]): Promise<string[]> {
+async function send({ tree, baseline, remote, admit, notify }: Sides, paths: string[]): Promise<string[]> {
   const deleted = paths.filter((path) => tree.version(path) === ABSENT).toReversed()
   const present = paths.filter((path) => tree.version(path) !== ABSENT)
   await admit(present.filter((path) => isFile(tree.version(path))).map((path) => join(tree.dir, path)))
   const size = present.reduce((sum, path) => sum + (tree.entries.get(path)?.sizeBytes ?? 0), 0)
   const large = paths.length > MANY_FILES || size > MANY_BYTES ? `${count(paths.length, 'file')}, ${bytes(size)}` : ''
-  if (large !== '') await mirror.ask('tell', `syncing ${large} …`)
+  if (large !== '') await remote.ask('tell', `syncing ${large} …`)
   for (const path of paths) baseline.expect(path, tree.version(path))
   await baseline.save()
   const [changing, problems, answers]: [string[], string[], Array<Promise<void>>] = [[], [], []]
   for (const path of [...deleted, ...present]) {
     const version = tree.version(path)
     const content = isFile(version) ? tree.content(path) : []
-    const { answer } = await mirror.put([path, version, baseline.possible(path)], content)
+    const { answer } = await remote.put([path, version, baseline.possible(path)], content)
     const handled = answer.then(({ isDone, kept, problem }) => {
       for (const [own, copy] of kept)
         notify(`${shownName(own)} changed on both sides; the remote version was renamed to ${shownName(copy)}`)
@@ -70,7 +70,7 @@ async function send({ tree, baseline, mirror, admit, notify }: Sides, paths: str
   await Promise.all(answers)
   await baseline.save()
   if (problems.length > 0) throw new Error(`cannot write ${someNames(problems, 3)} in the session`)
-  if (large !== '' && changing.length === 0) await mirror.ask('tell', `synced ${large}`)
+  if (large !== '' && changing.length === 0) await remote.ask('tell', `synced ${large}`)
   await reportExcluded(tree, deleted, notify)
   return changing
 }

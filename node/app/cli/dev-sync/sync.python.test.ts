@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import { Baseline } from './baseline.ts'
 import { LocalTree } from './local-tree.ts'
-import { Mirror } from './mirror.ts'
+import { RemoteTree } from './remote-tree.ts'
 import { diverged, pull } from './pull.ts'
 import { push, type Sides } from './push.ts'
 
@@ -34,12 +34,12 @@ async function setUp(t: ExecutionContext, upload: string) {
       env
     })
     const pipes = Duplex.from({ readable: child.stdout, writable: child.stdin }).on('error', () => {})
-    const mirror = new Mirror({ pipes, ended: once(child, 'close').then(() => '') })
+    const remote = new RemoteTree({ pipes, ended: once(child, 'close').then(() => '') })
     const tree = new LocalTree(join(dir, 'here'), [join(dir, 'here', 'variables')], () => changes.emit('change'))
-    t.teardown(() => (mirror.close(), tree.close()))
+    t.teardown(() => (remote.close(), tree.close()))
     const baseline = new Baseline(join(dir, 'baseline.json'))
-    await baseline.connect(mirror, attempt)
-    return { mirror, tree, baseline, admit: async () => {}, notify: (text) => void notices.push(text) }
+    await baseline.connect(remote, attempt)
+    return { remote, tree, baseline, admit: async () => {}, notify: (text) => void notices.push(text) }
   }
   const sides = await connect(1)
   t.deepEqual([...(await push(sides)), ...(await push(sides))], [], 'the upload is not sent again')

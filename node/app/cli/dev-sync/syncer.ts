@@ -9,7 +9,7 @@ import { runRemotely } from '../copy/remote-program.ts'
 import { plain } from '../../format/text.ts'
 import { Baseline } from './baseline.ts'
 import { LocalTree } from './local-tree.ts'
-import { Mirror } from './mirror.ts'
+import { RemoteTree } from './remote-tree.ts'
 import { diverged, pull, type Pulled, type PullRequest } from './pull.ts'
 import { push, type Sides } from './push.ts'
 import {
@@ -47,7 +47,7 @@ export class Syncer {
   readonly #queue = new Queue()
   readonly #heartbeat = setInterval(() => this.#beat(), HEARTBEAT_MS)
   #status: SyncStatus = { state: 'starting', detail: '', shells: [], programs: [] }
-  #mirror: Mirror | undefined
+  #remote: RemoteTree | undefined
   #attempt = 0
   #isReady = false
   #known: Set<string> | undefined
@@ -74,8 +74,8 @@ export class Syncer {
 
   async pull(request: PullRequest): Promise<Pulled> {
     return await this.#queue.run(async () => {
-      if (this.#mirror === undefined || !this.#isReady) throw new Error('the session is not connected')
-      return await pull(this.#sides(this.#mirror), request)
+      if (this.#remote === undefined || !this.#isReady) throw new Error('the session is not connected')
+      return await pull(this.#sides(this.#remote), request)
     })
   }
 
@@ -83,7 +83,7 @@ export class Syncer {
     clearInterval(this.#heartbeat)
     clearTimeout(this.#pending?.timer)
     this.#tree.close()
-    this.#mirror?.close()
+    this.#remote?.close()
   }
 
   #schedule(): void {
@@ -100,29 +100,29 @@ export class Syncer {
 
   #beat(): void {
     // A failure closes the connection, which the next round notices.
-    this.#mirror?.ask('status', false).catch(() => {})
+    this.#remote?.ask('status', false).catch(() => {})
     if (performance.now() > this.#scanAtMs) this.#tree.needsScan = true
     // Each try may send large files again, so it waits for the next edit or scan.
-    else if (this.#status.state === 'failed' && this.#mirror?.isClosed === false) return
+    else if (this.#status.state === 'failed' && this.#remote?.isClosed === false) return
     if (this.#queue.isIdle) this.#schedule()
   }
 
   /** @param isUse given if somebody waits for the status */
   async #round(isUse?: boolean): Promise<void> {
     try {
-      const mirror = await this.#connect(isUse)
-      if (mirror === undefined) return
+      const remote = await this.#connect(isUse)
+      if (remote === undefined) return
       const [isScan, beganMs] = [this.#tree.needsScan, performance.now()]
-      const sent = await push(this.#sides(mirror))
+      const sent = await push(this.#sides(remote))
       if (isScan) this.#planScan(sent.length === 0 ? performance.now() - beganMs : 0)
       this.#report(sent)
-      if (isUse !== undefined) this.#status.diverged = await diverged(this.#sides(mirror))
+      if (isUse !== undefined) this.#status.diverged = await diverged(this.#sides(remote))
       if (this.#status.state === 'failed') this.#tell('sync works again')
       this.#enter('synced')
     } catch (error) {
       const detail = plain((error as Error).message)
-      if (performance.now() - this.#nodeSeenMs > WITHOUT_NODE_MS && this.#mirror === undefined) this.#end.resolve()
-      if (this.#mirror?.isClosed !== false) return this.#enter('disconnected', detail)
+      if (performance.now() - this.#nodeSeenMs > WITHOUT_NODE_MS && this.#remote === undefined) this.#end.resolve()
+      if (this.#remote?.isClosed !== false) return this.#enter('disconnected', detail)
       if (detail !== this.#status.detail) this.#tell(`sync failed, so files here may be outdated: ${detail}`)
       this.#enter('failed', detail)
       this.#planScan(0)
@@ -130,9 +130,9 @@ export class Syncer {
   }
 
   /** Undefined while there is nothing to sync with. */
-  async #connect(isUse: boolean | undefined): Promise<Mirror | undefined> {
+  async #connect(isUse: boolean | undefined): Promise<RemoteTree | undefined> {
     const { job } = this.#session
-    if (this.#mirror?.isClosed === true) this.#mirror = undefined
+    if (this.#remote?.isClosed === true) this.#remote = undefined
     const view = await viewOf(this.#client, job)
     this.#nodeSeenMs = performance.now()
     if (view === undefined || view.phase === 'ended') this.#end.resolve()
@@ -146,22 +146,22 @@ export class Syncer {
       this.#enter('starting', settingUp)
       return undefined
     }
-    if (this.#mirror === undefined || view.attempt !== this.#attempt) {
-      this.#mirror?.close()
+    if (this.#remote === undefined || view.attempt !== this.#attempt) {
+      this.#remote?.close()
       this.#isReady = false
       const { socket } = await attach(this.#place.socket, job, { program: 'shell' })
       const argv = remoteCommand(this.#session, 'mirror', Inside.work, Inside.sent, Inside.changes)
-      this.#mirror = new Mirror(runRemotely(socket, argv))
+      this.#remote = new RemoteTree(runRemotely(socket, argv))
       this.#attempt = view.attempt
       this.#tree.needsScan = true
     }
-    if (this.#isReady && isUse === undefined) return this.#mirror
-    const { isReady, shells, programs, work } = await this.#mirror.ask('status', isUse === true)
+    if (this.#isReady && isUse === undefined) return this.#remote
+    const { isReady, shells, programs, work } = await this.#remote.ask('status', isUse === true)
     this.#status = { ...this.#status, shells, programs, work }
-    if (isReady) await this.#baseline.connect(this.#mirror, view.attempt)
+    if (isReady) await this.#baseline.connect(this.#remote, view.attempt)
     else this.#enter('starting', settingUp)
     this.#isReady = isReady
-    return isReady ? this.#mirror : undefined
+    return isReady ? this.#remote : undefined
   }
 
   #planScan(tookMs: number): void {
@@ -191,7 +191,7 @@ export class Syncer {
   }
 
   #tell(text: string): void {
-    this.#mirror?.ask('tell', plain(text)).catch(() => {})
+    this.#remote?.ask('tell', plain(text)).catch(() => {})
   }
 
   /** Nobody may be looking at a terminal, so the next command prints it too. */
@@ -200,7 +200,7 @@ export class Syncer {
     this.#tell(text)
   }
 
-  #sides(mirror: Mirror): Sides {
+  #sides(remote: RemoteTree): Sides {
     const admit = async (files: string[]): Promise<void> => {
       for (let at = 0; at < files.length; at += ADMITTED_AT_ONCE) {
         const [path = '', ...morePaths] = files.slice(at, at + ADMITTED_AT_ONCE)
@@ -210,6 +210,6 @@ export class Syncer {
         if (paths !== morePaths.length + 1) throw new Error('the local node runs an older version of Swarm; restart it')
       }
     }
-    return { tree: this.#tree, baseline: this.#baseline, mirror, admit, notify: (text) => this.#notify(text) }
+    return { tree: this.#tree, baseline: this.#baseline, remote, admit, notify: (text) => this.#notify(text) }
   }
 }

@@ -5,7 +5,7 @@ import { has } from '../../../machine/privileged/abilities.ts'
 import { proves } from '../../../../protocol/reputation/proof.ts'
 import { type ClosedNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import type { PeerSource } from '../../../network/p2p/peer-source.ts'
-import { UDP_PROBE } from '../../../network/paths/mirror-probe.ts'
+import { UDP_PROBE } from '../../../network/paths/stun-probe.ts'
 import { Maintainers } from '../../../network/maintainers/maintainers.ts'
 import { createP2p } from '../../../network/p2p/create-p2p.ts'
 import { meetingKeyOf } from '../../../network/p2p/network-key.ts'
@@ -111,7 +111,7 @@ export async function connect(
   /** NAT traversal services for the members of a job. */
   const natTraversal: NatTraversal = {
     sessions: new Sessions(p2p),
-    mirrors: () => p2p.mirrors(),
+    stunServers: () => p2p.stunServers(),
     tunnelRelays: () => p2p.tunnelRelays(),
     udp: () => p2p.reach().udp,
     relayJoiner: (commit) => relayJoiner(p2p, commit),

@@ -81,7 +81,7 @@ export class LeaseData {
   #running: Promise<void>[] = []
   #sources: BlobSource[] = []
   /** The peers that hold the results of earlier jobs. */
-  #mirrors: BlobSource[] = []
+  #holderSources: BlobSource[] = []
   #stopping = new AbortController()
   /** Blocks programs that open an incomplete file. Resolves with undefined if the sandbox cannot do that. */
   #gate: Promise<FileGate | undefined> | undefined
@@ -166,8 +166,10 @@ export class LeaseData {
   ): ArrivingSet | undefined {
     if (this.#stopping.signal.aborted) return undefined
     const { bulk, requester, job, attempt } = this.#options
-    const mirrors = (dataset.keptBy ?? []).flatMap(({ peer }) => (peer === requester ? [] : bulk.keptSource(peer)))
-    this.#mirrors.push(...mirrors)
+    const holderSources = (dataset.keptBy ?? []).flatMap(({ peer }) =>
+      peer === requester ? [] : bulk.keptSource(peer)
+    )
+    this.#holderSources.push(...holderSources)
     const meter = this.#options.hostPolicy?.meterFor({ job, attempt, requester })
     const set = new ArrivingSet({
       ...own,
@@ -176,7 +178,7 @@ export class LeaseData {
       isShared: async (manifest) => await metered(meter, async () => (await own.isShared?.(manifest)) === true),
       folder,
       staging: join(this.#staging, basename(folder)),
-      mirrors
+      holderSources
     })
     this.#sets.push(set)
     this.#running.push(this.#fetch(set))
@@ -278,7 +280,7 @@ export class LeaseData {
   async stop(): Promise<void> {
     this.abort()
     await Promise.all(this.#running)
-    for (const source of [...this.#sources, ...this.#mirrors]) source.close?.()
+    for (const source of [...this.#sources, ...this.#holderSources]) source.close?.()
     if (this.#running.length > 0) await this.#options.bulk.cache.release(`data ${this.#options.lease}`)
   }
 

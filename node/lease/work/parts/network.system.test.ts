@@ -28,7 +28,7 @@ async function gang(t: ExecutionContext, routers: Router[], options: { old?: num
     members.map((member, home) =>
       member.make({
         ...(routers[home] === 'hard' ? { udp: 'hard' } : {}),
-        mirrors: [homes.mirror],
+        stunServers: [homes.stunServer],
         ...relayOf(homes, home),
         isOld: old.includes(home)
       })

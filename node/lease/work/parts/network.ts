@@ -13,7 +13,7 @@ import {
 import { unlessAborted } from '../../../core/shared-work.ts'
 import { settleWithin } from '../../../core/waiting.ts'
 import { bindUdp } from '../../../network/paths/datagram-port.ts'
-import { askMappedAddress, askMirrors } from '../../../network/paths/mirror.ts'
+import { askMappedAddress, classifyNat } from '../../../network/paths/stun-client.ts'
 import type { JoinRelay } from '../../../network/paths/pair-relays.ts'
 import { openProbeSocket, type ProbeSocket } from '../../../network/paths/probe-socket.ts'
 import { PATHS_VERSION } from '../../../network/paths/probe-wire.ts'
@@ -43,7 +43,7 @@ type OpenTunnel = Extract<Effect, { type: 'openTunnel' }>
 /** NAT traversal services for a job's members, provided by `P2p`. */
 export interface NatTraversal {
   /** UDP addresses of public nodes that report a socket's mapped address, like STUN servers. */
-  mirrors: () => Endpoint[]
+  stunServers: () => Endpoint[]
   /** Public nodes that relay tunnels. */
   tunnelRelays: () => RelayPoint[]
   /** This host's UDP reachability. Empty if it is unknown. */
@@ -226,8 +226,8 @@ export class LeaseNetwork {
       },
       askOwnAddress: async () => {
         // A symmetric NAT maps each destination to another port, so the mapped address is useless to peers.
-        const mirrors = this.#mayBeBehindNat && !this.#hasSymmetricNat ? (natTraversal?.mirrors() ?? []) : []
-        return await askMappedAddress(port, mirrors, { signal })
+        const stunServers = this.#mayBeBehindNat && !this.#hasSymmetricNat ? (natTraversal?.stunServers() ?? []) : []
+        return await askMappedAddress(port, stunServers, { signal })
       }
     })
   }
@@ -250,10 +250,10 @@ export class LeaseNetwork {
   }
 
   async #whyUnreachable(facts: Omit<ApartFacts, 'view'>): Promise<string> {
-    const mirrors = this.#options.natTraversal?.mirrors() ?? []
+    const stunServers = this.#options.natTraversal?.stunServers() ?? []
     const port = this.#probes?.port
     const view =
-      port === undefined || mirrors.length === 0 || facts.isFound ? undefined : await askMirrors(port, mirrors)
+      port === undefined || stunServers.length === 0 || facts.isFound ? undefined : await classifyNat(port, stunServers)
     return whyApart({ ...facts, view })
   }
 

@@ -1,4 +1,4 @@
-/** The folder of a process sandbox. It has what the full sandbox has below `/`, as folders, links and mirrors. */
+/** The folder of a process sandbox. It has what the full sandbox has below `/`, as folders, links and clones. */
 import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { checkExists } from '../arguments/check.ts'
@@ -6,7 +6,7 @@ import { PrivilegedError } from '../error.ts'
 import { run, runAny } from '../host/command.ts'
 import type { JobName } from '../names.ts'
 import { isBelow, isPublic, type ProcessHost } from './host.ts'
-import { type PythonMirrors, runMirror } from './mirrors.ts'
+import { type PythonClones, runClone } from './clones.ts'
 import { isWritable } from '../host/read.ts'
 import { shmOf, type Traces } from './traces.ts'
 import { findFilesOf, freeUid } from './users.ts'
@@ -14,7 +14,7 @@ import { findFilesOf, freeUid } from './users.ts'
 /** What the sandboxes of a node share. */
 export interface Shared extends ProcessHost {
   traces: Traces
-  pythons: PythonMirrors
+  pythons: PythonClones
 }
 
 export class Layout {
@@ -27,8 +27,8 @@ export class Layout {
   borrowed: string | undefined
   readonly #shared: Shared
   readonly #name: JobName
-  /** Host folders, by the names of their mirrors. */
-  readonly #mirrored = new Map<string, string>()
+  /** Host folders, by the names of their clones. */
+  readonly #cloned = new Map<string, string>()
   /** Where the job finds host paths that it cannot reach. */
   readonly #moved = new Map<string, string>()
   readonly #closing = new AbortController()
@@ -74,7 +74,7 @@ export class Layout {
     symlinkSync(shmOf(this.root), shm)
   }
 
-  /** Landlock's rules cannot grow, so a layer comes as a mirror. The node's own disk is the likeliest to allow hard links. */
+  /** Landlock's rules cannot grow, so a layer comes as a clone. The node's own disk is the likeliest to allow hard links. */
   makeLayerFolder(): void {
     if (this.uid !== undefined) return void this.folder('layer')
     const folder = join(this.#shared.traces.folderOf(this.#name), 'layer')
@@ -82,7 +82,7 @@ export class Layout {
     this.show(folder, 'layer')
   }
 
-  /** Shows a host folder under a name, read-only. If that takes a mirror, it is empty until `refresh`. */
+  /** Shows a host folder under a name, read-only. If that needs a clone, it is empty until `refresh`. */
   show(hostDir: string, name: string): void {
     checkExists(hostDir)
     if (!/^[a-z]{1,16}$/.test(name) || existsSync(this.path(name)))
@@ -92,17 +92,17 @@ export class Layout {
       this.readable.push(hostDir)
     } else {
       this.folder(name)
-      this.#mirrored.set(name, hostDir)
+      this.#cloned.set(name, hostDir)
     }
   }
 
   async refresh(name: string): Promise<void> {
-    const hostDir = this.#mirrored.get(name)
-    if (hostDir !== undefined) await this.mirror(hostDir, this.path(name))
+    const hostDir = this.#cloned.get(name)
+    if (hostDir !== undefined) await this.clone(hostDir, this.path(name))
   }
 
-  async mirror(source: string, target: string): Promise<void> {
-    await runMirror(this.#shared.python, ['mirror', realpathSync(source), target], this.#closing.signal)
+  async clone(source: string, target: string): Promise<void> {
+    await runClone(this.#shared.python, ['clone', realpathSync(source), target], this.#closing.signal)
   }
 
   /** Lets the job read host paths, at the places that `relocate` gives. */
@@ -113,14 +113,14 @@ export class Layout {
       let place = this.uid === undefined ? path : await pythons.find(python, path)
       if (place === undefined && !this.#reaches(path)) {
         place = join(this.folder(`host-${at}`), basename(path))
-        await this.mirror(path, place)
+        await this.clone(path, place)
       }
       this.readable.push(place ?? path)
       if (place !== undefined && place !== path) this.#moved.set(path, place)
     }
   }
 
-  /** Replaces the paths of `allow` that have a mirror. */
+  /** Replaces the paths of `allow` that have a clone. */
   relocate(text: string): string {
     if (this.#moved.size === 0) return text
     const paths = [...this.#moved.keys()].sort((a, b) => b.length - a.length)
@@ -169,7 +169,7 @@ export class Layout {
     return Math.ceil(lines.reduce((kib, line) => kib + (Number.parseInt(line, 10) || 0), 0) / 1024)
   }
 
-  /** Stops the mirrors that are being made. */
+  /** Stops the clones that are being made. */
   abort(): void {
     this.#closing.abort()
   }

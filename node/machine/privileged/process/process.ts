@@ -13,11 +13,11 @@ import { SharedNetwork } from '../shared-network/shared-network.ts'
 import { KeyedQueue } from '../queues.ts'
 import { processCapabilities } from './capabilities.ts'
 import { isBelow, type ProcessHost, type ProcessOptions, probeProcessHost } from './host.ts'
-import { PythonMirrors } from './mirrors.ts'
+import { PythonClones } from './clones.ts'
 import { ProcessSandbox } from './sandbox.ts'
 import { isSpare, Traces } from './traces.ts'
 
-/** Commands wait a minute for a node that starts. A slower mirror is finished in the background. */
+/** Commands wait a minute for a node that starts. A slower clone is finished in the background. */
 const PREPARE_MS = 40_000
 
 /** Makes the verbs of one node. They change nothing on the host before the first call. */
@@ -77,16 +77,16 @@ class ProcessSandboxes {
     killLargest: (name) => this.#sandboxes.get(name)?.killLargest()
   })
   readonly #options: ProcessOptions
-  readonly #pythons: PythonMirrors
+  readonly #pythons: PythonClones
   readonly #sandboxes = new Map<JobName, ProcessSandbox>()
   readonly #queues = new KeyedQueue()
   #host: ProcessHost | undefined
-  #keepsMirrors = false
+  #keepsClones = false
 
   constructor(options: ProcessOptions) {
     this.#options = options
     this.traces = new Traces(options.stateDir)
-    this.#pythons = new PythonMirrors(this.traces)
+    this.#pythons = new PythonClones(this.traces)
   }
 
   async host(): Promise<ProcessHost> {
@@ -135,14 +135,14 @@ class ProcessSandboxes {
   }
 
   async keepReady(count: number): Promise<void> {
-    this.#keepsMirrors = count > 0
-    await this.#dropMirrors()
+    this.#keepsClones = count > 0
+    await this.#dropClones()
   }
 
   async prepareVenv(path: string): Promise<void> {
     const { uids, python } = await this.host()
     if (uids === undefined) return
-    this.#keepsMirrors = true
+    this.#keepsClones = true
     await Promise.race([this.#pythons.find(python, path), delay(PREPARE_MS, undefined, { ref: false })])
   }
 
@@ -150,7 +150,7 @@ class ProcessSandboxes {
     this.guard.forget(name)
     this.#sandboxes.get(name)?.abort()
     await this.#queues.run(name, () => this.#remove(name))
-    await this.#dropMirrors()
+    await this.#dropClones()
   }
 
   async sweep(keep: readonly JobName[]): Promise<JobName[]> {
@@ -170,8 +170,8 @@ class ProcessSandboxes {
     }
   }
 
-  async #dropMirrors(): Promise<void> {
-    if (!this.#keepsMirrors && this.#sandboxes.size === 0) await this.#pythons.clear()
+  async #dropClones(): Promise<void> {
+    if (!this.#keepsClones && this.#sandboxes.size === 0) await this.#pythons.clear()
   }
 }
 

@@ -113,7 +113,7 @@ export class ProcessSandbox {
     if (inside !== '/layer')
       throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is no directory that can be attached to`)
     checkExists(hostDir)
-    await this.#once('layer', () => this.layout.mirror(hostDir, this.layout.path('layer')))
+    await this.#once('layer', () => this.layout.clone(hostDir, this.layout.path('layer')))
   }
 
   /** The venv is the job's own from the start, so only a layer is left to add, or its packages to expand. */

@@ -1,6 +1,6 @@
 /**
  * A node in a process of its own, for tests. It prints one line of JSON when it is ready or done. Arguments:
- * - `relay ADDRESS`: a relay, which is a mirror too. Prints its address.
+ * - `relay ADDRESS`: a relay, which is a STUN server too. Prints its address.
  * - `wait RELAY`: a node behind the relay. Prints its peer id.
  * - `send RELAY PEER MEGABYTES`: sends bytes to the peer, which returns them, once there is a direct connection or none
  * can be had. Prints a `Sent`.
@@ -9,7 +9,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
-import { Mirror } from '../../paths/mirror-server.ts'
+import { StunServer } from '../../paths/stun-server.ts'
 import { until } from '../_net.ts'
 import { hostOf } from '../addresses.ts'
 import { chunks, sendAll } from '../frames.ts'
@@ -24,14 +24,14 @@ export interface Sent {
   isIntact: boolean
 }
 
-/** The relay is the only mirror. */
-function mirrorsAt(relay: string): Endpoint[] {
+/** The relay is the only STUN server. */
+function stunServersAt(relay: string): Endpoint[] {
   const at = hostOf(multiaddr(relay.replace(/\/p2p\/.*/, '')))
   return at === undefined ? [] : [{ address: at.host, port: at.port }]
 }
 
 async function send(relay: string, peer: string, megabytes: number): Promise<Sent> {
-  const { node, direct } = await startBehind(relay, mirrorsAt(relay))
+  const { node, direct } = await startBehind(relay, stunServersAt(relay))
   const to = peerIdFromString(peer)
   await connectThrough(relay, node, to)
   const startedAt = performance.now()
@@ -62,10 +62,10 @@ async function send(relay: string, peer: string, megabytes: number): Promise<Sen
 const [role, at = '', peer = '', megabytes = ''] = process.argv.slice(2)
 if (role === 'relay') {
   const { peerId } = await startRelay(at)
-  await Mirror.start(mirrorsAt(at)[0]?.port ?? 0)
+  await StunServer.start(stunServersAt(at)[0]?.port ?? 0)
   console.log(JSON.stringify(`${at}/p2p/${peerId.toString()}`))
 } else if (role === 'wait') {
-  const { node } = await startBehind(at, mirrorsAt(at))
+  const { node } = await startBehind(at, stunServersAt(at))
   console.log(JSON.stringify(node.peerId.toString()))
 } else {
   console.log(JSON.stringify(await send(at, peer, Number(megabytes))))

@@ -40,7 +40,7 @@ export async function startRelay(listen = '/ip4/127.0.0.1/tcp/0'): Promise<Libp2
 }
 
 /** A node that listens only at the relay. */
-export async function startBehind(relay: string, mirrors: Endpoint[] = []): Promise<DirectNode> {
+export async function startBehind(relay: string, stunServers: Endpoint[] = []): Promise<DirectNode> {
   const node = await createLibp2p({
     ...common,
     addresses: { listen: [`${relay}/p2p-circuit`] },
@@ -48,7 +48,7 @@ export async function startBehind(relay: string, mirrors: Endpoint[] = []): Prom
     connectionGater: { denyDialMultiaddr: () => false },
     services: { identify: identify(), upgrader: ({ upgrader }: { upgrader: Upgrader }) => upgrader }
   })
-  const direct = createDirect(node, { upgrader: node.services.upgrader, mirrors: () => mirrors })
+  const direct = createDirect(node, { upgrader: node.services.upgrader, stunServers: () => stunServers })
   await direct.start()
   await node.handle(ECHO_PROTOCOL, async (stream) => {
     for await (const chunk of chunks(stream)) await sendAll(stream, chunk)

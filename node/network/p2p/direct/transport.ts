@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import type { Connection, Logger, Stream, Upgrader } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
-import { askMappedAddress } from '../../paths/mirror.ts'
+import { askMappedAddress } from '../../paths/stun-client.ts'
 import { MAX_CANDIDATES, ownAddresses, vetEndpoints } from '../../wireguard/endpoints.ts'
 import { directAddress, UdxConnection } from './connection.ts'
 import { decodeHello, DirectError, encodeHello, type Hello, MAX_HELLO_BYTES, SECRET_BYTES } from './hello.ts'
@@ -13,15 +13,15 @@ import { type OpenSocket, UdpSocket } from './udp-socket.ts'
 /** The signaling protocol for hole punching. */
 export const DIRECT_PROTOCOL = '/swarm/direct/1.0.0'
 
-/** Timeout for learning the socket's NAT mapping from mirrors. */
-const MIRROR_MS = 1000
+/** Timeout for learning the socket's NAT mapping from STUN servers. */
+const STUN_TIMEOUT_MS = 1000
 /** Timeout for closing a connection at shutdown. */
 const CLOSE_MS = 500
 
 export interface TransportOptions {
   upgrader: Upgrader
-  /** Endpoints of mirrors: public nodes that report a socket's mapped address, like STUN servers. */
-  mirrors: () => Endpoint[]
+  /** Public nodes that report a socket's mapped address. */
+  stunServers: () => Endpoint[]
   log: Logger
 }
 
@@ -132,7 +132,7 @@ export class DirectTransport {
   }
 
   async #introduce(socket: OpenSocket, stream: number, relayed: Connection, signal: AbortSignal): Promise<Hello> {
-    const mapped = await askMappedAddress(socket, this.#options.mirrors(), { timeoutMs: MIRROR_MS, signal })
+    const mapped = await askMappedAddress(socket, this.#options.stunServers(), { timeoutMs: STUN_TIMEOUT_MS, signal })
     const { addresses } = ownAddresses(isOnLoopback(relayed) ? { loopback: true } : {})
     const own = addresses.map((address) => ({ address, port: socket.port }))
     const candidates = (mapped === undefined ? own : [mapped, ...own]).slice(0, MAX_CANDIDATES)

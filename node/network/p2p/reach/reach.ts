@@ -34,12 +34,12 @@ const RESERVED_SHARE = 2 / 3
 /** How many addresses a join command lists, so that it still works when one or two nodes are gone. */
 const MAX_JOIN_ADDRESSES = 3
 
-/** NAT detection with mirrors, which are Swarm's STUN servers (`node/network/paths/mirror-probe.ts`). */
+/** NAT detection with the STUN servers of nodes (`node/network/paths/stun-probe.ts`). */
 export interface UdpProbe {
-  /** Runs a mirror on a port. Undefined if the port is in use. */
+  /** Runs a STUN server on a port. Undefined if the port is in use. */
   serve: (port: number) => Promise<{ stop: () => void } | undefined>
-  /** Queries mirrors to classify this host's NAT. */
-  ask: (mirrors: readonly Endpoint[], signal: AbortSignal) => Promise<{ udp: UdpReach }>
+  /** Queries STUN servers to classify this host's NAT. */
+  ask: (stunServers: readonly Endpoint[], signal: AbortSignal) => Promise<{ udp: UdpReach }>
 }
 
 export interface ReachOptions {
@@ -96,7 +96,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     })
   const dialBack = createDialBack(node)
   const isNear = nearby(undefined, options.localNetworks)
-  const mirrors: Array<{ stop: () => void }> = []
+  const stunServers: Array<{ stop: () => void }> = []
   let settling: NodeJS.Timeout | undefined
   let timer: NodeJS.Timeout | undefined
   const applying = new Queue()
@@ -118,7 +118,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     await (natStatus === 'public' && relayMbps > 0 && options.mayRelay() ? server.start() : server.stop())
   }
   const ask = async (): Promise<void> => {
-    const known = publicPeers.mirrors()
+    const known = publicPeers.stunServers()
     const seenAs = evidence.seenAs()
     if (udp === undefined || known.length === 0 || (performance.now() < askAt && seenAs === askedAs)) return
     askedAs = seenAs
@@ -126,7 +126,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     const view = await udp.ask(known, stopped.signal)
     if (stopped.signal.aborted) return
     udpReach = view.udp
-    // Retry soon: the silence may be packet loss, or mirrors of an older release.
+    // Retry soon: the silence may be packet loss, or STUN servers of an older release.
     if (udpReach === 'none') askAt = performance.now() + PROBE_RETRY_MS
   }
   /** An open inbound connection from outside proves reachability, so no dial-back is needed. */
@@ -226,8 +226,8 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       const seenAs = evidence.seenAs()
       const isPublic = evidence.natStatus() === 'public'
       const relays = reservations?.relays() ?? []
-      // Hole punching is impossible without a mirror.
-      const hasNoUdp = udpReach === '' && isConfined() && publicPeers.mirrors().length === 0
+      // Hole punching is impossible without a STUN server.
+      const hasNoUdp = udpReach === '' && isConfined() && publicPeers.stunServers().length === 0
       return { udp: hasNoUdp ? 'none' : udpReach, ...(seenAs === undefined ? {} : { seenAs }), isPublic, relays }
     },
     report: () => evidence.report(reservations?.relays() ?? []),
@@ -260,13 +260,13 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       run()
       if (udp === undefined) return
       const served = await Promise.all(ports().map(udp.serve))
-      mirrors.push(...served.filter((mirror) => mirror !== undefined))
+      stunServers.push(...served.filter((stunServer) => stunServer !== undefined))
     },
     stop: async (): Promise<void> => {
       stopped.abort(new Error('this node is stopping'))
       clearTimeout(settling)
       clearInterval(timer)
-      for (const mirror of mirrors) mirror.stop()
+      for (const stunServer of stunServers) stunServer.stop()
       await Promise.all([applying.idle(), asking, trying, relayManager?.stop()])
       await server.stop()
     }

@@ -1,5 +1,5 @@
 /**
- * Lists the connected peers that are publicly reachable, and which of them serve as relays or mirrors (STUN servers).
+ * Lists the connected peers that are publicly reachable, and which of them serve as relays or STUN servers.
  */
 import { isIPv6 } from 'node:net'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
@@ -114,10 +114,10 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
         .filter(({ protocols }) => protocols.includes(HOP_PROTOCOL))
         .map((peer) => ('multiaddr' in peer ? peer.multiaddr : addressOf(peer))),
     /**
-     * The endpoints of mirrors (`node/network/paths/mirror.ts`). Release 0.1.0 has no mirror, and its silence would
+     * The endpoints of STUN servers (`node/network/paths/stun-client.ts`). Release 0.1.0 has none, and its silence would
      * look like blocked UDP. Its nodes are recognized by their lack of the circuit relay's stop protocol.
      */
-    mirrors: () =>
+    stunServers: () =>
       list()
         .filter(({ protocols }) => protocols.includes(STOP_PROTOCOL))
         .map(({ address, port }) => ({ address, port })),

@@ -172,11 +172,11 @@ def main(task: str, *args: str) -> None:
     elif task == "probe":
         tell(python=os.path.realpath(sys.executable), landlock=confine.landlock_abi(), broker=broker.probe())
     else:
-        import mirror
+        import clone
 
         os.umask(0o022)
         try:
-            getattr(mirror, task)(*args)
+            getattr(clone, task)(*args)
         except OSError as error:
             sys.exit(str(error))
 

@@ -1,6 +1,6 @@
 /**
  * A job with a user of its own cannot get to files below a private folder such as /root, and nothing can be mounted. So it
- * gets a mirror of them. The owner's folders keep their modes.
+ * gets a clone of them: hard links, or copies on another file system. The owner's folders keep their modes.
  */
 import { execFile } from 'node:child_process'
 import { chmodSync, existsSync, globSync, mkdirSync, realpathSync, statSync } from 'node:fs'
@@ -13,19 +13,19 @@ import { spareName, type Traces } from './traces.ts'
 import { pythonParts } from './rules.ts'
 
 /** A dataset may have to be copied to another disk. */
-const MIRROR_MS = 6 * 3600_000
+const CLONE_TIMEOUT_MS = 6 * 3600_000
 
-/** Calls a function of `mirror.py`. */
-export async function runMirror(python: string, args: string[], signal?: AbortSignal): Promise<void> {
-  const options = { env: {}, cwd: '/', timeout: MIRROR_MS, signal }
+/** Calls a function of `clone.py`. */
+export async function runClone(python: string, args: string[], signal?: AbortSignal): Promise<void> {
+  const options = { env: {}, cwd: '/', timeout: CLONE_TIMEOUT_MS, signal }
   await promisify(execFile)(python, [...SUPERVISOR, ...args], options).catch((error: Error & { stderr?: string }) => {
     const reason = lastLines(error.stderr || error.message)
     throw new PrivilegedError('attach-failed', `cannot copy files into the sandbox: ${reason}`, error)
   })
 }
 
-/** Mirrors of Pythons and managed environments. They have no secrets, and all jobs of a node share them. */
-export class PythonMirrors {
+/** Clones of Pythons and managed environments. They have no secrets, and all jobs of a node share them. */
+export class PythonClones {
   readonly #traces: Traces
   readonly #made = new Map<string, Promise<string>>()
   #clearing = new AbortController()
@@ -39,12 +39,12 @@ export class PythonMirrors {
   /** Where any user finds this Python or venv. Undefined if it is neither. */
   async find(python: string, path: string): Promise<string | undefined> {
     const parts = pythonParts(path)
-    if (parts.length > 0) return isPublic(path) ? path : await this.#once(python, 'mirror_python', path, parts)
+    if (parts.length > 0) return isPublic(path) ? path : await this.#once(python, 'clone_python', path, parts)
     if (!existsSync(join(path, 'pyvenv.cfg'))) return undefined
     const interpreter = join(path, 'bin', 'python')
     if (isPublic(interpreter)) return path
     const base = dirname(dirname(realpathSync(interpreter)))
-    return await this.#once(python, 'mirror_venv', path, [base, (await this.find(python, base)) ?? base])
+    return await this.#once(python, 'clone_venv', path, [base, (await this.find(python, base)) ?? base])
   }
 
   async clear(): Promise<void> {
@@ -61,7 +61,7 @@ export class PythonMirrors {
   async #once(python: string, task: string, path: string, args: string[]): Promise<string> {
     const source = realpathSync(path)
     // An environment can be set up anew while the node runs.
-    const watched = task === 'mirror_venv' ? globSync(['bin', 'lib/*/site-packages'], { cwd: source }).sort() : []
+    const watched = task === 'clone_venv' ? globSync(['bin', 'lib/*/site-packages'], { cwd: source }).sort() : []
     const key = [source, ...watched.map((folder) => statSync(join(source, folder)).mtimeMs), ...args].join('\0')
     const made = this.#made.get(key) ?? this.#make(python, task, source, args)
     this.#made.set(key, made)
@@ -79,7 +79,7 @@ export class PythonMirrors {
     this.#traces.write(name, { root })
     try {
       mkdirSync(root, 0o700)
-      await runMirror(python, [task, source, root, ...args], this.#clearing.signal)
+      await runClone(python, [task, source, root, ...args], this.#clearing.signal)
       chmodSync(root, 0o755)
       return root
     } catch (error) {

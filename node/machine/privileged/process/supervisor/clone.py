@@ -8,7 +8,7 @@ import shutil
 import stat
 
 
-def mirror(source: str, target: str, skipped: tuple[str, ...] = ()) -> None:
+def clone(source: str, target: str, skipped: tuple[str, ...] = ()) -> None:
     """Adds what the target lacks. Follows no links, and keeps modes, like a bind mount."""
     pending = [(source, target)]
     while pending:
@@ -38,11 +38,11 @@ def replace(path: str, old: str, new: str) -> None:
             copy.write(text.replace(os.fsencode(old), os.fsencode(new)))
 
 
-def mirror_python(source: str, target: str, *parts: str) -> None:
-    """Mirrors an installation of Python, without the owner's own packages."""
+def clone_python(source: str, target: str, *parts: str) -> None:
+    """Clones an installation of Python, without the owner's own packages."""
     for part in parts:
         os.makedirs(os.path.dirname(f"{target}/{part}"), exist_ok=True)
-        mirror(f"{source}/{part}", f"{target}/{part}", ("site-packages", "node_modules", "test"))
+        clone(f"{source}/{part}", f"{target}/{part}", ("site-packages", "node_modules", "test"))
     for path in glob.glob(f"{target}/bin/python*-config") + glob.glob(f"{target}/lib/python*/_sysconfigdata*.py"):
         replace(path, source, target)
     # pyenv's Python finds libpython by an absolute path, and would fail or load the system's. No byte may move.
@@ -52,8 +52,8 @@ def mirror_python(source: str, target: str, *parts: str) -> None:
             replace(path, old, new + old[len(new) :])
 
 
-def mirror_venv(source: str, target: str, base: str, new_base: str) -> None:
-    mirror(source, target)
+def clone_venv(source: str, target: str, base: str, new_base: str) -> None:
+    clone(source, target)
     python = os.path.realpath(f"{source}/bin/python").replace(base, new_base, 1)
     with open(f"{source}/pyvenv.cfg") as file:
         home = next(line for line in file if line.startswith("home"))

@@ -1,6 +1,9 @@
 /**
- * The subset of STUN (RFC 8489) that mirrors use: binding requests and responses. STUN and WireGuard differ in their
- * first bytes, so they can share a port.
+ * The subset of STUN (RFC 8489) that nodes use: binding requests and responses, with the attributes of RFC 5780 for NAT
+ * behavior discovery. STUN and WireGuard differ in their first bytes, so they can share a port.
+ *
+ * It deviates in two ways. Requests shorter than `REQUEST_BYTES` get no reply, which excludes most standard clients.
+ * And only the port of OTHER-ADDRESS is the server's: its IP address is the client's, and is ignored.
  */
 import { isIP } from 'node:net'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
@@ -18,37 +21,37 @@ const CHANGE_PORT = 2
 /** Requests are padded to the size of the largest reply (two IPv6 addresses), to prevent amplification attacks. */
 export const REQUEST_BYTES = 68
 
-export interface MirrorRequest {
+export interface StunRequest {
   id: Uint8Array
   /** Whether to reply from the alternate port, which tests the NAT's filtering. */
   fromOtherPort: boolean
 }
 
-export interface MirrorReply {
+export interface StunReply {
   id: Uint8Array
   /** The address from which the request came. */
   mapped: Endpoint
-  /** The mirror's alternate port. */
+  /** The server's alternate port. */
   otherPort: number | undefined
 }
 
 /** Encodes a request with an id of 12 random bytes. */
-export function encodeRequest({ id, fromOtherPort }: MirrorRequest): Buffer {
+export function encodeRequest({ id, fromOtherPort }: StunRequest): Buffer {
   const change = attribute(Attribute.changeRequest, Buffer.from([0, 0, 0, fromOtherPort ? CHANGE_PORT : 0]))
   const padding = attribute(Attribute.padding, Buffer.alloc(REQUEST_BYTES - HEADER_BYTES - change.length - 4))
   return message(BINDING_REQUEST, id, [change, padding])
 }
 
 /** Decodes a request. Undefined for anything else, and for one that is shorter than its reply could be. */
-export function decodeRequest(bytes: Uint8Array): MirrorRequest | undefined {
+export function decodeRequest(bytes: Uint8Array): StunRequest | undefined {
   const found = decode(bytes, BINDING_REQUEST)
   if (found === undefined || bytes.length < REQUEST_BYTES) return undefined
   const change = found.attributes.get(Attribute.changeRequest)
   return { id: found.id, fromOtherPort: change?.length === 4 && ((change[3] ?? 0) & CHANGE_PORT) !== 0 }
 }
 
-/** Encodes the reply to a request that came from `mapped`. `otherPort` is the mirror's own. */
-export function encodeReply({ id, mapped, otherPort }: MirrorReply): Buffer {
+/** Encodes the reply to a request that came from `mapped`. `otherPort` is the server's own. */
+export function encodeReply({ id, mapped, otherPort }: StunReply): Buffer {
   const other = otherPort === undefined ? [] : [attribute(Attribute.otherAddress, plainAddress(mapped, otherPort))]
   return message(BINDING_REPLY, id, [
     attribute(Attribute.xorMapped, xored(plainAddress(mapped, mapped.port), id)),
@@ -57,7 +60,7 @@ export function encodeReply({ id, mapped, otherPort }: MirrorReply): Buffer {
 }
 
 /** Decodes a reply. Undefined for anything else. */
-export function decodeReply(bytes: Uint8Array): MirrorReply | undefined {
+export function decodeReply(bytes: Uint8Array): StunReply | undefined {
   const found = decode(bytes, BINDING_REPLY)
   const mapped = found?.attributes.get(Attribute.xorMapped)
   if (found === undefined || mapped === undefined) return undefined

@@ -1,4 +1,7 @@
-/** A connection to `_swarm_dev/mirror.py`, which changes and reads the files of a session. Its answers are untrusted. */
+/**
+ * Reads and changes the files of a session through `_swarm_dev/mirror.py`, whose answers are untrusted. That program
+ * comes with the provider's release, so its file name is part of the protocol.
+ */
 import * as z from 'zod'
 import type { RemoteProgram } from '../copy/remote-program.ts'
 
@@ -32,7 +35,7 @@ const ANSWERS = {
 type Operation = keyof typeof ANSWERS
 export type Answer<Name extends Operation> = z.infer<(typeof ANSWERS)[Name]>
 
-export class Mirror {
+export class RemoteTree {
   readonly #pipes: RemoteProgram['pipes']
   readonly #waiting: Array<PromiseWithResolvers<string>> = []
   readonly #silence = setTimeout(() => {

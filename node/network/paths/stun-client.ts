@@ -1,5 +1,5 @@
 /**
- * The STUN client: asks mirrors (other nodes' STUN servers) for a socket's mapped address, and classifies the NAT.
+ * The STUN client: asks other nodes' STUN servers for a socket's mapped address, and classifies the NAT.
  * Query from the port that will carry the traffic, because each local port gets its own mapping.
  */
 import { randomBytes } from 'node:crypto'
@@ -8,12 +8,12 @@ import { isIPv4 } from 'node:net'
 import { type Endpoint, UdpReach } from '../../../protocol/messages/messages.ts'
 import { pause } from '../../core/waiting.ts'
 import type { DatagramPort } from './datagram-port.ts'
-import { decodeReply, encodeRequest, type MirrorReply } from './mirror-wire.ts'
+import { decodeReply, encodeRequest, type StunReply } from './stun-wire.ts'
 
 /** The result of NAT detection for one socket. */
 export interface UdpView {
   udp: UdpReach
-  /** The address at which others see the socket. Absent if no mirror has answered. */
+  /** The address at which others see the socket. Absent if no STUN server has answered. */
   mapped?: Endpoint
   /** A user-facing description of unusual NAT behavior. */
   problem?: string
@@ -25,57 +25,57 @@ export interface AskOptions {
   signal?: AbortSignal
 }
 
-/** Two mirrors show whether the NAT's mapping depends on the destination. The third is a spare. */
-const MAX_MIRRORS = 3
+/** Two STUN servers show whether the NAT's mapping depends on the destination. The third is a spare. */
+const MAX_SERVERS = 3
 const RETRANSMIT_AT_MS = [100, 300, 700]
 /** Extra time to wait for a reply from the alternate port before concluding that the NAT filters it. */
 const OPEN_GRACE_MS = 60
 
-/** The address at which others see the socket: the first answer of any mirror, or undefined. */
+/** The address at which others see the socket: the first answer of any STUN server, or undefined. */
 export async function askMappedAddress(
   port: DatagramPort,
-  mirrors: readonly Endpoint[],
+  servers: readonly Endpoint[],
   options: AskOptions = {}
 ): Promise<Endpoint | undefined> {
   const transactions = new Transactions(port, options)
   try {
-    const replies = choose(mirrors).map((mirror) => transactions.ask(mirror))
+    const replies = choose(servers).map((server) => transactions.ask(server))
     return (await firstOf(replies))?.mapped
   } finally {
     transactions.end()
   }
 }
 
-/** Classifies the NAT. If only one mirror answers, its alternate port serves as the second destination. */
-export async function askMirrors(
+/** Classifies the NAT. If only one STUN server answers, its alternate port serves as the second destination. */
+export async function classifyNat(
   port: DatagramPort,
-  mirrors: readonly Endpoint[],
+  servers: readonly Endpoint[],
   options: AskOptions = {}
 ): Promise<UdpView> {
   const transactions = new Transactions(port, options)
   try {
-    const chosen = choose(mirrors)
-    const fromOtherPorts = chosen.map((mirror) => transactions.ask(mirror, true))
-    const answers = chosen.map(async (mirror) => ({ mirror, reply: await transactions.ask(mirror) }))
+    const chosen = choose(servers)
+    const fromOtherPorts = chosen.map((server) => transactions.ask(server, true))
+    const answers = chosen.map(async (server) => ({ server, reply: await transactions.ask(server) }))
     const first = await firstOf(
       answers.map(async (answer) => ((await answer).reply === undefined ? undefined : answer))
     )
     if (first?.reply === undefined) return { udp: UdpReach.none }
-    const { mirror, reply } = first
+    const { server, reply } = first
     const { mapped } = reply
     const isOpen = await Promise.race([
       firstOf(fromOtherPorts).then((opened) => opened !== undefined),
       pause(OPEN_GRACE_MS + transactions.elapsedMs, transactions.ended).catch(() => undefined)
     ])
-    const again = await transactions.ask(mirror)
+    const again = await transactions.ask(server)
     if (again !== undefined && again.mapped.port !== mapped.port) {
       return { udp: UdpReach.none, mapped, problem: 'the NAT changes the port for each datagram' }
     }
     if (isOpen === true) return { udp: UdpReach.open, mapped }
-    const others = answers.filter((_, i) => chosen[i] !== mirror).map(async (answer) => (await answer).reply)
+    const others = answers.filter((_, i) => chosen[i] !== server).map(async (answer) => (await answer).reply)
     const second =
       (await firstOf(others)) ??
-      (reply.otherPort === undefined ? undefined : await transactions.ask({ ...mirror, port: reply.otherPort }))
+      (reply.otherPort === undefined ? undefined : await transactions.ask({ ...server, port: reply.otherPort }))
     return { udp: second !== undefined && second.mapped.port !== mapped.port ? UdpReach.hard : UdpReach.easy, mapped }
   } finally {
     transactions.end()
@@ -83,12 +83,12 @@ export async function askMirrors(
 }
 
 /**
- * Picks mirrors of one address family, preferably IPv4, on distinct hosts: one host cannot reliably reveal a hard NAT.
+ * Picks servers of one address family, preferably IPv4, on distinct hosts: one host cannot reliably reveal a hard NAT.
  */
-function choose(mirrors: readonly Endpoint[]): Endpoint[] {
-  const plain = mirrors.filter(({ address }) => isIPv4(address))
-  const hosts = new Map((plain.length > 0 ? plain : mirrors).map((mirror) => [mirror.address, mirror]))
-  return [...hosts.values()].slice(0, MAX_MIRRORS)
+function choose(servers: readonly Endpoint[]): Endpoint[] {
+  const plain = servers.filter(({ address }) => isIPv4(address))
+  const hosts = new Map((plain.length > 0 ? plain : servers).map((server) => [server.address, server]))
+  return [...hosts.values()].slice(0, MAX_SERVERS)
 }
 
 /** The first result that is not undefined, if any. */
@@ -100,7 +100,7 @@ async function firstOf<T>(values: Array<Promise<T | undefined>>): Promise<T | un
 /** The pending STUN transactions of one socket. They share one timeout. */
 class Transactions {
   readonly #port: DatagramPort
-  readonly #open = new Map<string, (reply: MirrorReply) => void>()
+  readonly #open = new Map<string, (reply: StunReply) => void>()
   readonly ended: AbortSignal
   readonly #stop = new AbortController()
   readonly #startedAt = performance.now()
@@ -120,11 +120,11 @@ class Transactions {
   }
 
   /** Resolves with undefined on timeout. */
-  async ask(mirror: Endpoint, fromOtherPort = false): Promise<MirrorReply | undefined> {
+  async ask(server: Endpoint, fromOtherPort = false): Promise<StunReply | undefined> {
     const id = randomBytes(12)
-    const answer = Promise.withResolvers<MirrorReply | undefined>()
+    const answer = Promise.withResolvers<StunReply | undefined>()
     const send = (): void => {
-      if (!this.ended.aborted) this.#port.send(encodeRequest({ id, fromOtherPort }), mirror)
+      if (!this.ended.aborted) this.#port.send(encodeRequest({ id, fromOtherPort }), server)
     }
     const repeats = RETRANSMIT_AT_MS.map((ms) => setTimeout(send, ms))
     this.#open.set(idKey(id), answer.resolve)

@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import test, { type ExecutionContext } from 'ava'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 import { type DatagramPort, datagramPort } from './datagram-port.ts'
-import { askMappedAddress, askMirrors } from './mirror.ts'
-import { Mirror } from './mirror-server.ts'
-import { decodeReply, decodeRequest, encodeReply, encodeRequest, REQUEST_BYTES } from './mirror-wire.ts'
+import { askMappedAddress, classifyNat } from './stun-client.ts'
+import { StunServer } from './stun-server.ts'
+import { decodeReply, decodeRequest, encodeReply, encodeRequest, REQUEST_BYTES } from './stun-wire.ts'
 
 const id = Buffer.from('0102030405060708090a0b0c', 'hex')
 
@@ -17,11 +17,11 @@ async function socketOf(t: ExecutionContext) {
   return socket
 }
 
-async function mirrorOf(t: ExecutionContext) {
-  const mirror = await Mirror.start(0)
-  if (mirror === undefined) throw new Error('no port is free')
-  t.teardown(() => mirror.stop())
-  return { address: '127.0.0.1', port: mirror.port }
+async function startServer(t: ExecutionContext) {
+  const server = await StunServer.start(0)
+  if (server === undefined) throw new Error('no port is free')
+  t.teardown(() => server.stop())
+  return { address: '127.0.0.1', port: server.port }
 }
 
 interface Router {
@@ -70,23 +70,23 @@ test('requests and replies keep their values, and no reply is longer than its re
   t.is(decodeReply(Buffer.from('hello')), undefined)
 })
 
-test('a socket learns its own address from a mirror, and that UDP is open to it', async (t) => {
+test('a socket learns its own address from a STUN server, and that UDP is open to it', async (t) => {
   const socket = await socketOf(t)
-  const mirror = await mirrorOf(t)
+  const server = await startServer(t)
   const mapped = { address: '127.0.0.1', port: socket.address().port }
-  t.deepEqual(await askMappedAddress(datagramPort(socket), [mirror], patient), mapped)
-  t.deepEqual(await askMirrors(datagramPort(socket), [mirror], patient), { udp: 'open', mapped })
+  t.deepEqual(await askMappedAddress(datagramPort(socket), [server], patient), mapped)
+  t.deepEqual(await classifyNat(datagramPort(socket), [server], patient), { udp: 'open', mapped })
 })
 
 test('routers are told apart by the ports that they show and by what they let in', async (t) => {
   const port = datagramPort(await socketOf(t))
-  const mirrors = [await mirrorOf(t)]
-  const view = async (router: Router) => (await askMirrors(behindRouter(port, router), mirrors, patient)).udp
+  const servers = [await startServer(t)]
+  const view = async (router: Router) => (await classifyNat(behindRouter(port, router), servers, patient)).udp
   t.is(await view({ portOf: () => 40_000, lets: onlyAsked }), 'easy')
   t.is(await view({ portOf: (to) => to.port - 1, lets: onlyAsked }), 'hard')
-  const unsteady = await askMirrors(
+  const unsteady = await classifyNat(
     behindRouter(port, { portOf: (_, sent) => 40_000 + sent, lets: onlyAsked }),
-    mirrors,
+    servers,
     patient
   )
   t.like(unsteady, { udp: 'none', problem: 'the NAT changes the port for each datagram' })
@@ -94,7 +94,7 @@ test('routers are told apart by the ports that they show and by what they let in
 
 test('where no datagram comes back, UDP can do nothing', async (t) => {
   const port = behindRouter(datagramPort(await socketOf(t)), { portOf: () => 1, lets: () => false })
-  t.deepEqual(await askMirrors(port, [await mirrorOf(t)], { timeoutMs: 50 }), { udp: 'none' })
+  t.deepEqual(await classifyNat(port, [await startServer(t)], { timeoutMs: 50 }), { udp: 'none' })
   t.is(await askMappedAddress(port, []), undefined)
 })
 

@@ -1,17 +1,17 @@
 /**
- * A mirror is a minimal STUN server. Every node runs one on the UDP port with the same number as its TCP port, so
- * mirrors need no discovery of their own.
+ * A minimal STUN server. Every node runs one on the UDP port with the same number as its TCP port, so
+ * the servers need no discovery of their own.
  */
 import type { Socket } from 'node:dgram'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 import { bindUdp, type DatagramPort, datagramPort } from './datagram-port.ts'
-import { decodeRequest, encodeReply } from './mirror-wire.ts'
+import { decodeRequest, encodeReply } from './stun-wire.ts'
 
 /** A reply costs about 20 µs, so this limits a flood to a few percent of one core. */
 const MAX_REPLIES_PER_SECOND = 2_000
 
 /** Listens on the main port, and on a random alternate port for NAT behavior tests. */
-export class Mirror {
+export class StunServer {
   readonly #main: Socket
   readonly #other: Socket
   readonly #otherSender: DatagramPort
@@ -30,11 +30,11 @@ export class Mirror {
     }
   }
 
-  /** Resolves with undefined if the port is in use. A node also works without a mirror. */
-  static async start(port: number): Promise<Mirror | undefined> {
+  /** Resolves with undefined if the port is in use. A node also works without one. */
+  static async start(port: number): Promise<StunServer | undefined> {
     const main = await bindUdp(port)
     const other = main && (await bindUdp(0))
-    if (main !== undefined && other !== undefined) return new Mirror(main, other)
+    if (main !== undefined && other !== undefined) return new StunServer(main, other)
     main?.close()
     return undefined
   }
