@@ -35,14 +35,14 @@ function drive(script: (key: string) => Script, more: Partial<Options> = {}) {
   return { driver, done, entries }
 }
 
-test('an effect waits for the records of its own turn and of all earlier ones', (t) => {
+test('an effect waits for the records of its own transition and of all earlier ones', (t) => {
   const { driver, done, entries } = drive((key) =>
     key === 'plain' ? { effects: [emit('plain')] } : { records: [{ type: key }], effects: [emit(key)] }
   )
   driver.input(input('plain'))
   t.deepEqual(done, ['plain'], 'there is nothing to wait for')
   for (const key of ['a', 'b', 'plain']) driver.input(input(key))
-  t.deepEqual(driver.state, ['a', 'b'], 'later turns are decided at once')
+  t.deepEqual(driver.state, ['a', 'b'], 'later transitions are decided at once')
   t.deepEqual(entries, [['a'], ['b']])
   t.deepEqual(done, ['plain'])
   t.true(driver.isWaiting)
@@ -68,7 +68,7 @@ test('a timer is dropped while the effect that replaces or clears it waits for t
   t.is(driver.state.at(-1), 'replaced', 'the new timer acts')
 })
 
-test('the records of a turn are one entry, and volatile ones only change the state', (t) => {
+test('the records of a transition are one entry, and volatile ones only change the state', (t) => {
   const { driver, done, entries } = drive((key) => {
     const seen = { type: 'seen', volatile: true } as const
     return { records: key === 'a' ? [seen] : [{ type: 'one' }, seen, { type: 'two' }], effects: [emit(key)] }
@@ -80,7 +80,7 @@ test('the records of a turn are one entry, and volatile ones only change the sta
   t.deepEqual(driver.state, ['seen', 'one', 'seen', 'two'])
 })
 
-test('inputs that arrive during a turn wait for its end, and those that effects cause for the other effects', (t) => {
+test('inputs that arrive during a transition wait for its end, and those that effects cause for the other effects', (t) => {
   const order: string[] = []
   const { driver } = drive(
     (key) => {
@@ -104,7 +104,7 @@ test('inputs that arrive during a turn wait for its end, and those that effects 
   ])
 })
 
-test('a store may be done at once, and the effects still come after the turn', (t) => {
+test('a store may be done at once, and the effects still come after the transition', (t) => {
   const order: string[] = []
   const { driver } = drive(() => ({ records: [{ type: 'r' }], effects: [emit('effect')] }), {
     store: () => driver.written(),
@@ -115,7 +115,7 @@ test('a store may be done at once, and the effects still come after the turn', (
   t.deepEqual(order, ['state r', 'effect'])
 })
 
-test('after a stop nothing more happens, even in the middle of a turn', (t) => {
+test('after a stop nothing more happens, even in the middle of a transition', (t) => {
   const done: string[] = []
   const { driver, entries } = drive(
     (key) => ({ records: key === 'late' ? [{ type: 'late' }] : [], effects: [emit('one'), emit('two')] }),

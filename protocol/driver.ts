@@ -1,12 +1,12 @@
 /**
- * Runs a peer's state machine, both in a node and in the simulators. Each input is one turn:
+ * Runs a peer's state machine, both in a node and in the simulators. Each input causes one transition:
  *
  * 1. The state machine decides, and the in-memory state changes immediately.
  * 2. The durable records are written to the store as one entry.
- * 3. The effects run once that entry is on disk and the effects of all earlier turns have started.
+ * 3. The effects run once that entry is on disk and the effects of all earlier transitions have started.
  *
- * Later turns are decided in the meantime, so the store can batch its writes. A timer can therefore fire after the
- * state machine has replaced or cleared it. The driver drops such stale timers.
+ * Later transitions are decided in the meantime, so the store can batch its writes. A timer can therefore fire after
+ * the state machine has replaced or cleared it. The driver drops such stale timers.
  */
 import { isDurable } from './journal.ts'
 import type { Effect } from './effects.ts'
@@ -17,34 +17,34 @@ import type { Decision, JournalRecord, StateMachine, Moment } from './state-mach
 export interface DriverOptions<S, R extends JournalRecord> {
   machine: Pick<StateMachine<S, R>, 'decide'>
   state: S
-  /** The time of the next turn, and its random numbers. */
+  /** The time of the next transition, and its random numbers. */
   clock: () => Moment
   /** Starts writing an entry. The store must call `Driver.written` once per persisted entry, in order. */
   store: (entry: R[]) => void
   /** Runs an effect. Its result arrives as a later input. */
   world: (effect: Effect) => void
-  /** Called after each turn with the new state, before its effects. */
+  /** Called after each transition with the new state, before its effects. */
   onState?: ((state: S) => void) | undefined
   /** Delivers stale timers, as release 0.3 did. Only for reproducing released simulation traces. @default false */
   passesStaleTimers?: boolean | undefined
 }
 
-/** A turn whose effects wait until journal entry number `entry` is persisted. */
-interface Turn {
+/** A transition whose effects wait until journal entry number `entry` is persisted. */
+interface PendingTransition {
   effects: readonly Effect[]
   entry: number
-  next: Turn | undefined
+  next: PendingTransition | undefined
 }
 
 /** After a restart, create a new driver with the state recovered from the store. */
 export class Driver<S, R extends JournalRecord> {
   state: S
   #options: DriverOptions<S, R>
-  /** Inputs that arrived during a turn. */
+  /** Inputs that arrived during a transition. */
   #inputs: Input[] = []
-  /** The queue of pending turns. It is a linked list because an array slows the simulator by about 5 %. */
-  #first: Turn | undefined
-  #last: Turn | undefined
+  /** The queue of pending transitions. It is a linked list because an array slows the simulator by about 5 %. */
+  #first: PendingTransition | undefined
+  #last: PendingTransition | undefined
   #entries = 0
   #writtenEntries = 0
   #isDeciding = false
@@ -61,7 +61,7 @@ export class Driver<S, R extends JournalRecord> {
     return this.#first !== undefined
   }
 
-  /** Handles an input. Its turn has ended when this returns, unless it was called during another turn. */
+  /** Handles an input. Its transition has ended when this returns, unless it was called during another transition. */
   input(input: Input): void {
     if (this.#isStopped) return
     if (this.#isDeciding) {
@@ -70,8 +70,8 @@ export class Driver<S, R extends JournalRecord> {
     }
     this.#isDeciding = true
     try {
-      this.#turn(input)
-      while (this.#inputs.length > 0) this.#turn(this.#inputs.shift() as Input)
+      this.#transition(input)
+      while (this.#inputs.length > 0) this.#transition(this.#inputs.shift() as Input)
     } finally {
       this.#isDeciding = false
     }
@@ -84,7 +84,7 @@ export class Driver<S, R extends JournalRecord> {
     this.#act()
   }
 
-  /** Stops processing inputs and running effects, even in the middle of a turn. */
+  /** Stops processing inputs and running effects, even in the middle of a transition. */
   stop(): void {
     this.#isStopped = true
     this.#inputs = []
@@ -98,17 +98,17 @@ export class Driver<S, R extends JournalRecord> {
     return decision
   }
 
-  #turn(input: Input): void {
+  #transition(input: Input): void {
     if (input.type === 'timer' && this.#isStale(input.key)) return
     const { clock, store, onState } = this.#options
     const { records, effects } = this.step(input, clock())
     if (this.#isStopped) return
     const entry = records.length === 0 ? records : records.filter(isDurable)
     if (entry.length > 0) this.#entries++
-    const turn: Turn = { effects, entry: this.#entries, next: undefined }
-    if (this.#last === undefined) this.#first = turn
-    else this.#last.next = turn
-    this.#last = turn
+    const pending: PendingTransition = { effects, entry: this.#entries, next: undefined }
+    if (this.#last === undefined) this.#first = pending
+    else this.#last.next = pending
+    this.#last = pending
     if (entry.length > 0) store(entry)
     onState?.(this.state)
   }
@@ -116,22 +116,26 @@ export class Driver<S, R extends JournalRecord> {
   /** Whether an effect that still waits for the store replaces or clears this timer. */
   #isStale(key: string): boolean {
     if (this.#options.passesStaleTimers === true) return false
-    for (let turn = this.#first; turn !== undefined; turn = turn.next) {
-      for (const effect of turn.effects)
+    for (let pending = this.#first; pending !== undefined; pending = pending.next) {
+      for (const effect of pending.effects)
         if ((effect.type === 'setTimer' || effect.type === 'clearTimer') && effect.key === key) return true
     }
     return false
   }
 
-  /** Runs the effects of all turns that no longer have to wait, in order. */
+  /** Runs the effects of all transitions that no longer have to wait, in order. */
   #act(): void {
     if (this.#isActing || this.#isDeciding) return
     this.#isActing = true
     try {
-      for (let turn = this.#first; turn !== undefined && turn.entry <= this.#writtenEntries; turn = this.#first) {
-        this.#first = turn.next
-        if (turn.next === undefined) this.#last = undefined
-        for (const effect of turn.effects) {
+      for (
+        let pending = this.#first;
+        pending !== undefined && pending.entry <= this.#writtenEntries;
+        pending = this.#first
+      ) {
+        this.#first = pending.next
+        if (pending.next === undefined) this.#last = undefined
+        for (const effect of pending.effects) {
           if (this.#isStopped) return
           this.#options.world(effect)
         }

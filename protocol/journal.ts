@@ -37,7 +37,7 @@ export function fold<S, R extends JournalRecord>(
   return state
 }
 
-/** Encodes the durable records of one turn as a line of JSON. Bytes, `undefined` and NaN are preserved. */
+/** Encodes the durable records of one transition as a line of JSON. Bytes, `undefined` and NaN are preserved. */
 export function encodeRecords(records: readonly JournalRecord[]): string {
   return JSON.stringify({ version: JOURNAL_VERSION, records: records.map(toJson) })
 }

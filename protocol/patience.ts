@@ -2,7 +2,7 @@
 import type { PeerState } from './peer.ts'
 import { GangPhase } from './provider/gang-phases.ts'
 import { LeasePhase } from './provider/lease-phases.ts'
-import { timerKey } from './provider/turn.ts'
+import { timerKey } from './provider/transition.ts'
 import { JobState } from './requester/job-states.ts'
 import { parseTimerKey } from './requester/phases.ts'
 

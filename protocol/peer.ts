@@ -1,6 +1,6 @@
 /**
  * Combines the requester and provider state machines into one peer, and routes each input to either or both. All
- * records of a turn are journaled in order as one batch.
+ * records of a transition are journaled in order as one batch.
  */
 import { bookRecords, type ReputationBroken, type ReputationRead } from './booked.ts'
 import { apply as applyProvider } from './provider/apply.ts'
@@ -113,8 +113,8 @@ export type PeerStateMachine = StateMachine<PeerState, PeerRecord> &
 export function createPeer(options: PeerStateMachineOptions): PeerStateMachine {
   const requester = createRequester(options)
   const provider = createProvider(options)
-  type Turn = Decision<PeerState, PeerRecord>
-  const decideAs = (role: Role, before: PeerState, input: Input, at: Moment): Turn => {
+  type PeerDecision = Decision<PeerState, PeerRecord>
+  const decideAs = (role: Role, before: PeerState, input: Input, at: Moment): PeerDecision => {
     const moment = { monoMs: at.monoMs, wallMs: at.wallMs, rng: at.rng.fork(role) }
     if (role === 'requester') {
       const { records, effects, state } = requester.decide(before.requester, input, moment, before.standing)
@@ -123,7 +123,7 @@ export function createPeer(options: PeerStateMachineOptions): PeerStateMachine {
     const { records, effects, state } = provider.decide(before.provider, input, moment, before.standing)
     return { records, effects, state: state === before.provider ? before : { ...before, provider: state } }
   }
-  const decideRoles = (before: PeerState, input: Input, at: Moment): Turn => {
+  const decideRoles = (before: PeerState, input: Input, at: Moment): PeerDecision => {
     const target = targetOf(before, input)
     if (target === 'nobody') return { records: [], effects: [], state: before }
     if (target !== 'both') return decideAs(target, before, input, at)
@@ -138,7 +138,7 @@ export function createPeer(options: PeerStateMachineOptions): PeerStateMachine {
   }
   return {
     initial: initialPeer,
-    decide(before: PeerState, input: Input, at: Moment): Turn {
+    decide(before: PeerState, input: Input, at: Moment): PeerDecision {
       if (input.type === 'report' && input.report.type === 'pastReputation') {
         const read: ReputationRead = { type: 'standing/read', volatile: true, accounts: input.report.accounts }
         return { records: [read], effects: [], state: withReputation(before, [read]) }
@@ -147,9 +147,9 @@ export function createPeer(options: PeerStateMachineOptions): PeerStateMachine {
         const known: ReputationBroken = { type: 'standing/broken', volatile: true, broken: input.report.broken }
         return { records: [known], effects: [], state: withReputation(before, [known]) }
       }
-      const turn = decideRoles(before, input, at)
-      const state = withReputation(turn.state, turn.records)
-      return state === turn.state ? turn : { ...turn, state }
+      const decision = decideRoles(before, input, at)
+      const state = withReputation(decision.state, decision.records)
+      return state === decision.state ? decision : { ...decision, state }
     },
     apply(state: PeerState, record: PeerRecord): PeerState {
       const next = withReputation(state, [record])

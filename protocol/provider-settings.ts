@@ -18,7 +18,7 @@ export interface ProviderSettings extends ChargeSettings {
   allow: string[]
   /** Peers whose owner is a friend. Their jobs run here too. Default: none. */
   friends?: PeerId[]
-  /** The friend who owns each machine. Default: every machine takes its own turns in the queue. */
+  /** The friend who owns each machine. Default: each machine has its own place in the round robin. */
   friendNames?: Readonly<Record<PeerId, string>>
   /** Whether queued requesters are told their places. Default: false, which keeps the traces of released scenarios. */
   tellsPlaces?: boolean

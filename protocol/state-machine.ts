@@ -9,7 +9,7 @@ import type { Commit, Digest, PeerId, Signed } from './messages/messages.ts'
 import type { Rng } from './rng.ts'
 import type { VoucherSigner } from './payment/channel.ts'
 
-/** The time of a turn. `monoMs` only grows while the process lives; `wallMs` may jump. Both are integers. */
+/** The time of a transition. `monoMs` only grows while the process lives; `wallMs` may jump. Both are integers. */
 export interface Moment {
   monoMs: number
   wallMs: number
@@ -22,7 +22,7 @@ export interface JournalRecord {
   volatile?: true
 }
 
-/** The result of a turn. `state` already has the records applied. */
+/** The result of a transition. `state` already has the records applied. */
 export interface Decision<S, R> {
   records: R[]
   effects: Effect[]

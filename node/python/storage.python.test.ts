@@ -25,9 +25,9 @@ function slowStorage(): JobApiRoute {
     prefix: '/storage/swarm-trial/checkpoint',
     async handle(request, response) {
       const body = await buffer(request)
-      const turn = asked++ % 4
-      if (turn < 2) return void response.destroy()
-      if (turn === 2) throw new JobApiRefusal(503, 'busy')
+      const phase = asked++ % 4
+      if (phase < 2) return void response.destroy()
+      if (phase === 2) throw new JobApiRefusal(503, 'busy')
       if (request.method === 'PUT') kept = body
       if (request.method === 'PUT') return reply(response, 201, { copies: 1 })
       response.end(kept)

@@ -155,7 +155,8 @@ export interface Refusal extends OfAttempt {
   retryAfterMs: number
   final: boolean
   /**
-   * The number of queued requesters, including this one. If above 0, the provider will send Free when it is its turn.
+   * The number of queued requesters, including this one. If above 0, the provider will send Free when the requester is
+   * next.
    */
   line?: number
   /** Where the job stands in the queue. The provider repeats the Refusal when that changes. */

@@ -1,49 +1,50 @@
 /** Follows a pool's slots through what the cluster and the providers report, and releases those that are not needed. */
 import { onLease } from './demand.ts'
 import { DEMAND_TTL_MS, isHeard, providersFor, type Slot, useOf } from './state.ts'
-import { type PoolTurn, reasonOf } from './turn.ts'
+import { type PoolTransition, reasonOf } from './transition.ts'
 import type { ClusterSlot, PoolInput, ProviderReport } from './types.ts'
 
 /** Failures expire, because without demand no successful start would ever clear them. */
 const FAILURE_KEPT_MS = 3_600_000
 
-export function onPoolInput(turn: PoolTurn, input: PoolInput): void {
+export function onPoolInput(transition: PoolTransition, input: PoolInput): void {
   switch (input.type) {
     case 'listed':
-      return onListed(turn, input.slots)
+      return onListed(transition, input.slots)
     case 'unavailable':
-      return turn.update({ unavailable: input.reason })
+      return transition.update({ unavailable: input.reason })
     case 'startFailed':
       // If the request took effect all the same, the next listing has the slot again.
-      turn.update({ slots: turn.state.slots.filter(({ slot }) => slot !== input.slot) })
-      return turn.fail(input.reason)
+      transition.update({ slots: transition.state.slots.filter(({ slot }) => slot !== input.slot) })
+      return transition.fail(input.reason)
     case 'reported':
-      return onReported(turn, input.report)
+      return onReported(transition, input.report)
   }
 }
 
-function onListed(turn: PoolTurn, listed: readonly ClusterSlot[]): void {
-  const { state, nowMono, policy } = turn
-  if (nowMono - (state.failure?.untilMono ?? nowMono) > FAILURE_KEPT_MS) turn.update({ failure: undefined })
-  for (const gone of turn.slots('starting').filter(({ slot }) => listed.every((each) => each.slot !== slot)))
-    if (gone.isAdopted !== true) turn.fail(withReason('a provider ended before it was ready', gone))
-  turn.update({
+function onListed(transition: PoolTransition, listed: readonly ClusterSlot[]): void {
+  const { state, nowMono, policy } = transition
+  if (nowMono - (state.failure?.untilMono ?? nowMono) > FAILURE_KEPT_MS) transition.update({ failure: undefined })
+  for (const gone of transition.slots('starting').filter(({ slot }) => listed.every((each) => each.slot !== slot)))
+    if (gone.isAdopted !== true) transition.fail(withReason('a provider ended before it was ready', gone))
+  transition.update({
     isListed: true,
     unavailable: undefined,
-    slots: listed.map((slot) => merged(turn, slot)),
+    slots: listed.map((slot) => merged(transition, slot)),
     // After a restart, waiting jobs get the time to repeat their demands.
     ...(!state.isListed && { neededMono: listed.map(() => nowMono) })
   })
-  for (const slot of turn.state.slots) {
+  for (const slot of transition.state.slots) {
     const isLate = useOf(slot, nowMono) === 'starting' && nowMono - slot.sinceMono > policy.startTimeoutMs
-    if (isLate) turn.fail(withReason(`a provider did not start within ${policy.startTimeoutMs / 1000} s`, slot))
-    if (slot.phase === 'failed' && slot.isStopped !== true) turn.fail(slot.reason || 'a provider has failed')
-    if (slot.phase !== 'stopping' && (isLate || slot.phase === 'failed' || slot.isStopped === true)) turn.stop(slot)
+    if (isLate) transition.fail(withReason(`a provider did not start within ${policy.startTimeoutMs / 1000} s`, slot))
+    if (slot.phase === 'failed' && slot.isStopped !== true) transition.fail(slot.reason || 'a provider has failed')
+    if (slot.phase !== 'stopping' && (isLate || slot.phase === 'failed' || slot.isStopped === true))
+      transition.stop(slot)
   }
-  cancelSurplus(turn)
+  cancelSurplus(transition)
 }
 
-function merged({ state, nowMono }: PoolTurn, listed: ClusterSlot): Slot {
+function merged({ state, nowMono }: PoolTransition, listed: ClusterSlot): Slot {
   const before = state.slots.find(({ slot }) => slot === listed.slot)
   const found = { ...listed, sinceMono: nowMono, isAdopted: listed.phase === 'running' }
   if (before === undefined) return found
@@ -55,9 +56,9 @@ function merged({ state, nowMono }: PoolTurn, listed: ClusterSlot): Slot {
   return isReplaced && before.isStopped !== true ? found : { ...kept, ...listed }
 }
 
-function onReported(turn: PoolTurn, { slot: number, ...report }: ProviderReport): void {
-  const { state, nowMono } = turn
-  for (const lease of report.leases) onLease(turn, lease)
+function onReported(transition: PoolTransition, { slot: number, ...report }: ProviderReport): void {
+  const { state, nowMono } = transition
+  for (const lease of report.leases) onLease(transition, lease)
   const before = state.slots.find(({ slot }) => slot === number)
   if (before === undefined || before.isStopped === true) return
   const known = before.provider?.peer === report.peer ? before.provider : undefined
@@ -66,12 +67,12 @@ function onReported(turn: PoolTurn, { slot: number, ...report }: ProviderReport)
   const provider = { ...report, leases, heardMono: nowMono, isDraining: known?.isDraining ?? false, isUnleased }
   const wasStarting = useOf(before, nowMono) === 'starting'
   const slot = { ...before, provider, sinceMono: wasStarting ? before.sinceMono : nowMono }
-  turn.replace(slot)
-  if (report.phase === 'drained') return turn.stop(slot)
-  if (provider.isDraining && report.phase !== 'draining') return turn.drain(slot)
+  transition.replace(slot)
+  if (report.phase === 'drained') return transition.stop(slot)
+  if (provider.isDraining && report.phase !== 'draining') return transition.drain(slot)
   if (!wasStarting || report.phase === 'starting' || before.isAdopted === true) return
   const isRecovered = before.sinceMono >= (state.failure?.untilMono ?? 0)
-  turn.update({ startMs: nowMono - before.sinceMono, ...(isRecovered && { failure: undefined }) })
+  transition.update({ startMs: nowMono - before.sinceMono, ...(isRecovered && { failure: undefined }) })
 }
 
 function withReason(text: string, slot: Slot): string {
@@ -80,40 +81,42 @@ function withReason(text: string, slot: Slot): string {
 }
 
 /** Providers with only a hold do not count, or each job's spare Award would keep an extra provider running. */
-function countWorking(turn: PoolTurn): number {
-  return turn.slots('busy').filter(({ provider }) => provider?.isUnleased !== true).length
+function countWorking(transition: PoolTransition): number {
+  return transition.slots('busy').filter(({ provider }) => provider?.isUnleased !== true).length
 }
 
-export function noteNeed(turn: PoolTurn): void {
-  const { demands, neededMono } = turn.state
-  const needed = countWorking(turn) + providersFor(demands)
-  turn.update({ neededMono: [...Array<number>(needed).fill(turn.nowMono), ...neededMono.slice(needed)] })
+export function noteNeed(transition: PoolTransition): void {
+  const { demands, neededMono } = transition.state
+  const needed = countWorking(transition) + providersFor(demands)
+  transition.update({ neededMono: [...Array<number>(needed).fill(transition.nowMono), ...neededMono.slice(needed)] })
 }
 
 /**
  * The peak number of providers needed in the last `ms`. Unlike an idle timer per provider, it lets the pool shrink when
  * jobs rotate over its providers.
  */
-function neededWithin({ state, nowMono, policy }: PoolTurn, ms: number): number {
+function neededWithin({ state, nowMono, policy }: PoolTransition, ms: number): number {
   return Math.min(policy.max, state.neededMono.filter((mono) => nowMono - mono <= ms).length)
 }
 
-export function drainSurplus(turn: PoolTurn): void {
-  const surplus = turn.slots('idle').length + countWorking(turn) - neededWithin(turn, turn.policy.idleMs)
-  const idle = turn.slots('idle').toSorted((a, b) => b.slot - a.slot)
-  for (const slot of idle.slice(0, Math.max(0, surplus))) turn.drain(slot)
+export function drainSurplus(transition: PoolTransition): void {
+  const surplus =
+    transition.slots('idle').length + countWorking(transition) - neededWithin(transition, transition.policy.idleMs)
+  const idle = transition.slots('idle').toSorted((a, b) => b.slot - a.slot)
+  for (const slot of idle.slice(0, Math.max(0, surplus))) transition.drain(slot)
 }
 
 /** Cancels surplus starts, newest first, so that the oldest keep their place in the cluster's queue. */
-function cancelSurplus(turn: PoolTurn): void {
-  const surplus = turn.slots('starting', 'idle').length + countWorking(turn) - neededWithin(turn, DEMAND_TTL_MS)
-  const unready = turn
+function cancelSurplus(transition: PoolTransition): void {
+  const surplus =
+    transition.slots('starting', 'idle').length + countWorking(transition) - neededWithin(transition, DEMAND_TTL_MS)
+  const unready = transition
     .slots('starting')
     .filter(({ phase, provider }) => phase === 'pending' || provider !== undefined)
     .toSorted((a, b) => b.sinceMono - a.sinceMono)
   // A running provider may be about to accept a job, so it is drained rather than stopped.
   for (const slot of unready.slice(0, Math.max(0, surplus))) {
-    if (slot.provider === undefined) turn.stop(slot)
-    else turn.drain(slot)
+    if (slot.provider === undefined) transition.stop(slot)
+    else transition.drain(slot)
   }
 }

@@ -16,7 +16,7 @@ import { createProvider, type ProviderRecord, type ProviderState } from './provi
 import type { ProviderTable } from './state.ts'
 import { channelKey, type VoucherSigner } from '../payment/channel.ts'
 
-/** Compares only what a turn has changed. The rest was compared before, and long tests have hundreds of leases. */
+/** Compares only what a transition changed. The rest was compared before, and long tests have hundreds of leases. */
 function assertEqualChanges(was: ProviderTable, is: ProviderTable, other: ProviderTable): void {
   const rest = (table: ProviderTable): Record<string, unknown> => ({ ...table, leases: undefined })
   assert.equal(changedParts(rest(was), rest(is), rest(other)), undefined)
@@ -36,7 +36,7 @@ export class Bench {
   mono = 1000
   /** How far somebody has set the wall clock. */
   clockMs = 0
-  /** The effects of the last turn. */
+  /** The effects of the last transition. */
   effects: Effect[] = []
   records: ProviderRecord[] = []
   readonly journal: ProviderRecord[] = []
@@ -63,7 +63,10 @@ export class Bench {
     return WALL_START + this.mono + this.clockMs
   }
 
-  /** Runs one turn. Checks that deciding changed nothing, applies the records, and compares the fold with the state. */
+  /**
+   * Runs one transition. Checks that deciding changed nothing, applies the records, and compares the fold with the
+   * state.
+   */
   feed(input: Input): this {
     const before = this.state
     const folded = this.#folded
@@ -112,7 +115,7 @@ export class Bench {
     return this.feed({ type: 'report', report })
   }
 
-  /** Moves the clock and fires timers in order. `effects` and `records` are then those of all these turns. */
+  /** Moves the clock and fires timers in order. `effects` and `records` are then those of all these transitions. */
   wait(ms: number): this {
     const end = this.mono + ms
     const [effects, records]: [Effect[], ProviderRecord[]] = [[], []]
@@ -134,7 +137,7 @@ export class Bench {
     return [...this.timers].filter(([, at]) => at <= end).sort((a, b) => a[1] - b[1])[0]
   }
 
-  /** Messages of this type that the last turn sent. */
+  /** Messages of this type that the last transition sent. */
   sent<T extends MessageType>(type: T): Array<{ to: PeerId; body: Extract<Message, { type: T }> }> {
     return this.effects.flatMap((effect) =>
       effect.type === 'send' && effect.body.type === type

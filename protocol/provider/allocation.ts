@@ -6,16 +6,18 @@ import type { Requirements, UnitOffer } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { Reservation } from './queue-state.ts'
 import type { LeaseRow } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { isUnderTest, rows } from './units.ts'
 
 /** The units occupied by holds, leases and the given reservations. @param yields selects rows to treat as free */
 export function takenUnits(
-  turn: Turn,
+  transition: Transition,
   reservations: readonly Reservation[],
   yields?: (row: LeaseRow) => boolean
 ): Taken[] {
-  const taken: Taken[] = rows(turn).flatMap((row) => (takesUnits(row.phase) && !yields?.(row) ? row.grant.units : []))
+  const taken: Taken[] = rows(transition).flatMap((row) =>
+    takesUnits(row.phase) && !yields?.(row) ? row.grant.units : []
+  )
   for (const { units, needs } of reservations)
     for (const unit of units)
       if (!taken.some((each) => each.unit === unit)) taken.push({ unit, cpus: needs.cpus, memoryMib: needs.memoryMib })
@@ -59,14 +61,14 @@ export function ncclLimit(
 
 /** Which of the preemptible rows (`yields`) must end so that `units` can be leased. */
 export function displacedBy(
-  turn: Turn,
+  transition: Transition,
   settings: ProviderSettings,
   units: readonly UnitOffer[],
   yields: (row: LeaseRow) => boolean
 ): LeaseRow[] {
-  const staying = takenUnits(turn, [], yields)
+  const staying = takenUnits(transition, [], yields)
   const displaced: LeaseRow[] = []
-  for (const row of rows(turn).filter(yields)) {
+  for (const row of rows(transition).filter(yields)) {
     if (units.every((unit) => fitsBeside(unit, [...staying, ...row.grant.units], settings)))
       staying.push(...row.grant.units)
     else displaced.push(row)

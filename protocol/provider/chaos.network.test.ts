@@ -17,7 +17,10 @@ for (let seed = first; seed < first + seeds; seed += 20) {
   })
 }
 
-/** Three attempts of a gang of three with random faults. Each Bench compares the fold with the state in every turn. */
+/**
+ * Three attempts of a gang of three with random faults. Each Bench compares the fold with the state in every
+ * transition.
+ */
 function wild(seed: number, fail: (message: string) => void): void {
   const rng = createRng(seed)
   const net = new Net(3)

@@ -4,7 +4,7 @@ import { GangPhase } from './gang-phases.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { RequestedJob } from './redact.ts'
 import type { ProviderTable } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 function ofJob<T extends RequestedJob>(all: Record<LeaseKey, T>, { job, requester }: RequestedJob): T[] {
   return Object.values(all).filter((one) => one.job === job && one.requester === requester)
@@ -24,12 +24,17 @@ export function unerasedLeases({ leases, gangs, copies }: ProviderTable, asked: 
   return [...new Set([...rows, ...ofJob(gangs, asked), ...ofJob(copies, asked)].map(({ lease }) => lease))]
 }
 
-export function eraseJob(turn: Turn, asked: RequestedJob): void {
-  const { table } = turn.state
+export function eraseJob(transition: Transition, asked: RequestedJob): void {
+  const { table } = transition.state
   if (whyNotErasable(table, asked) !== undefined) return
   for (const lease of unerasedLeases(table, asked)) {
-    turn.record({ type: 'provider/leaseErased', lease, epoch: turn.row(lease)?.epoch ?? 0, requester: asked.requester })
-    if (turn.gang(lease) === undefined) turn.clearTimers(lease, 'gang', 'finish', 'result')
-    if (turn.state.table.copies[lease] === undefined) turn.clearTimers(lease, 'copy')
+    transition.record({
+      type: 'provider/leaseErased',
+      lease,
+      epoch: transition.row(lease)?.epoch ?? 0,
+      requester: asked.requester
+    })
+    if (transition.gang(lease) === undefined) transition.clearTimers(lease, 'gang', 'finish', 'result')
+    if (transition.state.table.copies[lease] === undefined) transition.clearTimers(lease, 'copy')
   }
 }

@@ -9,7 +9,7 @@ import { allowanceAt, allowanceOf } from '../reputation/ledger.ts'
 import { expectedWorthMs, speedOfUnits } from '../reputation/worth.ts'
 import type { Issued, LeaseRow } from './state.ts'
 import { leaseKey } from './state.ts'
-import { timerKey, type Turn } from './turn.ts'
+import { timerKey, type Transition } from './transition.ts'
 import { isSameJob, queueOf, updateQueue } from './waiting.ts'
 import { priceFor } from './price.ts'
 
@@ -27,107 +27,116 @@ const MAX_OPEN = 256
 const RESEND_USE_MS = 30_000
 
 /** Introduces a requester to one of the busy providers it lists, if both allowances cover the job. */
-export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
+export function introduce(transition: Transition, to: PeerId, offer: JobOffer): void {
   const { job, attempt, needs, introduceAt = [] } = offer
-  const { introductions = {} } = turn.state.table
-  if (introduceAt.length === 0 || turn.options.edition !== 2 || to === turn.options.self) return
+  const { introductions = {} } = transition.state.table
+  if (introduceAt.length === 0 || transition.options.edition !== 2 || to === transition.options.self) return
   const before = introductions[job]
   if (before !== undefined) {
     // A repeated request means that the answer was lost.
-    if (before.to === to && introduceAt.includes(before.at)) sendIntroduction(turn, job, before)
+    if (before.to === to && introduceAt.includes(before.at)) sendIntroduction(transition, job, before)
     return
   }
   if (Object.keys(introductions).length >= MAX_OPEN) return
-  const { wallMs } = turn.at
+  const { wallMs } = transition.at
   const leastMs = expectedWorthMs(needs)
-  const requesterAllowanceMs = Math.min(MAX_SPEED * leastMs, allowanceOf(turn.reputation, to, wallMs))
+  const requesterAllowanceMs = Math.min(MAX_SPEED * leastMs, allowanceOf(transition.reputation, to, wallMs))
   // The requester lists providers in order of preference.
   const found = introduceAt
-    .filter((at) => at !== to && at !== turn.options.self)
-    .map((at) => ({ at, unitMs: Math.floor(Math.min(requesterAllowanceMs, allowanceAt(turn.reputation, at, wallMs))) }))
+    .filter((at) => at !== to && at !== transition.options.self)
+    .map((at) => ({
+      at,
+      unitMs: Math.floor(Math.min(requesterAllowanceMs, allowanceAt(transition.reputation, at, wallMs)))
+    }))
     .find(({ unitMs }) => unitMs >= leastMs)
   if (found === undefined) return
   const issued = { to, ...found, attempt, untilAt: wallMs + VALID_MS + LATE_MS, termMs: needs.termMs }
-  change(turn, job, issued, issued.unitMs, issued)
-  sendIntroduction(turn, job, issued)
+  change(transition, job, issued, issued.unitMs, issued)
+  sendIntroduction(transition, job, issued)
 }
 
-function sendIntroduction(turn: Turn, job: JobId, { to, at, unitMs, attempt, untilAt }: Issued): void {
+function sendIntroduction(transition: Transition, job: JobId, { to, at, unitMs, attempt, untilAt }: Issued): void {
   const expiresAt = untilAt - LATE_MS
   // Do not resend an introduction that has expired or been used.
-  if (expiresAt <= turn.at.wallMs || expiresAt > turn.at.wallMs + VALID_MS) return
-  turn.send(to, { type: 'introduction', job, attempt, to, at, unitMs, expiresAt })
+  if (expiresAt <= transition.at.wallMs || expiresAt > transition.at.wallMs + VALID_MS) return
+  transition.send(to, { type: 'introduction', job, attempt, to, at, unitMs, expiresAt })
 }
 
 /** Journals an introduction's new state, and books `unitMs`, which is negative for a refund. */
-function change(turn: Turn, job: JobId, issued: Issued, unitMs: number, next: Issued | undefined): void {
+function change(transition: Transition, job: JobId, issued: Issued, unitMs: number, next: Issued | undefined): void {
   const { to, at, attempt } = issued
   const about = { lease: leaseKey(job, attempt), epoch: 0, job }
-  const booked = { by: turn.options.self, to, at, unitMs }
-  turn.record({ type: 'provider/introduced', ...about, booked, wall: turn.at.wallMs, ...(next && { issued: next }) })
+  const booked = { by: transition.options.self, to, at, unitMs }
+  transition.record({
+    type: 'provider/introduced',
+    ...about,
+    booked,
+    wall: transition.at.wallMs,
+    ...(next && { issued: next })
+  })
   const key = timerKey('introduced', about.lease)
-  if (next === undefined) turn.clearTimer(key)
-  else turn.setTimer(key, next.untilAt - turn.at.wallMs)
+  if (next === undefined) transition.clearTimer(key)
+  else transition.setTimer(key, next.untilAt - transition.at.wallMs)
 }
 
 /** Refunds an introduction that expired unused. */
-export function onIntroductionOver(turn: Turn, lease: LeaseKey): void {
+export function onIntroductionOver(transition: Transition, lease: LeaseKey): void {
   const [job = ''] = lease.split('/')
-  const issued = turn.state.table.introductions?.[job]
-  if (issued !== undefined) change(turn, job, issued, -issued.unitMs, undefined)
+  const issued = transition.state.table.introductions?.[job]
+  if (issued !== undefined) change(transition, job, issued, -issued.unitMs, undefined)
 }
 
 /** Restarts the expiry timers of introductions after a node restart. */
-export function restartIntroductions(turn: Turn): void {
-  for (const [job, { attempt, untilAt }] of Object.entries(turn.state.table.introductions ?? {}))
-    turn.setTimer(timerKey('introduced', leaseKey(job, attempt)), untilAt - turn.at.wallMs)
+export function restartIntroductions(transition: Transition): void {
+  for (const [job, { attempt, untilAt }] of Object.entries(transition.state.table.introductions ?? {}))
+    transition.setTimer(timerKey('introduced', leaseKey(job, attempt)), untilAt - transition.at.wallMs)
 }
 
 /** Handles a provider's usage report. Only a receipt that the requester countersigned proves the amount. */
-export function onIntroductionUsed(turn: Turn, { from, body }: MessageOf<'introductionUsed'>): void {
-  const issued = turn.state.table.introductions?.[body.job]
+export function onIntroductionUsed(transition: Transition, { from, body }: MessageOf<'introductionUsed'>): void {
+  const issued = transition.state.table.introductions?.[body.job]
   if (issued === undefined || issued.at !== from || issued.to !== body.to)
-    return turn.drop(from, body, 'no such introduction')
+    return transition.drop(from, body, 'no such introduction')
   if (body.receipt === undefined) {
-    const untilAt = turn.at.wallMs + issued.termMs + RECEIPT_MS
-    return change(turn, body.job, issued, 0, { ...issued, untilAt })
+    const untilAt = transition.at.wallMs + issued.termMs + RECEIPT_MS
+    return change(transition, body.job, issued, 0, { ...issued, untilAt })
   }
   const { receipt } = body.receipt.body
   if (body.receipt.from !== issued.to || receipt.from !== from || receipt.body.job !== body.job)
-    return turn.drop(from, body, 'not the receipt of this job')
+    return transition.drop(from, body, 'not the receipt of this job')
   // The provider reports its own speed, so cap its claim at a multiple of the signed usage.
   const usedMs = Math.min(Math.max(0, body.usedMs), MAX_SPEED * receipt.body.unitMs)
   const unused = Math.max(0, issued.unitMs - usedMs)
-  change(turn, body.job, issued, -unused, undefined)
+  change(transition, body.job, issued, -unused, undefined)
 }
 
 /** A queued requester presents an introduction, and takes on the introducer's priority. */
-export function onIntroductionShown(turn: Turn, { from, body }: MessageOf<'introductionShown'>): void {
+export function onIntroductionShown(transition: Transition, { from, body }: MessageOf<'introductionShown'>): void {
   const { body: shown, from: by } = body.introduction
-  const isFor = shown.to === from && shown.at === turn.options.self && shown.job === body.job
-  if (!isFor || by === from || by === turn.options.self || shown.expiresAt <= turn.at.wallMs) return
+  const isFor = shown.to === from && shown.at === transition.options.self && shown.job === body.job
+  if (!isFor || by === from || by === transition.options.self || shown.expiresAt <= transition.at.wallMs) return
   const introduced = { by, unitMs: shown.unitMs, untilAt: shown.expiresAt }
-  const { waiting } = queueOf(turn)
+  const { waiting } = queueOf(transition)
   const entry = waiting.find((each) => isSameJob(each, { requester: from, job: body.job }))
-  if (entry === undefined || priceFor(turn, from, entry.needs).payment !== undefined) return
-  updateQueue(turn, { waiting: waiting.map((each) => (each === entry ? { ...each, introduced } : each)) })
+  if (entry === undefined || priceFor(transition, from, entry.needs).payment !== undefined) return
+  updateQueue(transition, { waiting: waiting.map((each) => (each === entry ? { ...each, introduced } : each)) })
 }
 
 /**
  * Tells the introducer that the job has started or, with a receipt, ended. The message is idempotent and is sent twice
  * in case one is lost.
  */
-export function reportIntroductionUse(turn: Turn, row: LeaseRow): void {
+export function reportIntroductionUse(transition: Transition, row: LeaseRow): void {
   if (row.introduced === undefined) return
-  sendUse(turn, row)
-  turn.setTimer(timerKey('use', row.lease), RESEND_USE_MS)
+  sendUse(transition, row)
+  transition.setTimer(timerKey('use', row.lease), RESEND_USE_MS)
 }
 
-export function sendUse(turn: Turn, row: LeaseRow): void {
+export function sendUse(transition: Transition, row: LeaseRow): void {
   const { introduced, job, attempt, requester, signature } = row
   if (introduced === undefined) return
   const usedMs = signature === undefined ? 0 : Math.min(introduced.unitMs, worthOfUse(row, signature))
-  turn.send(introduced.by, { type: 'introductionUsed', job, attempt, to: requester, usedMs, receipt: signature })
+  transition.send(introduced.by, { type: 'introductionUsed', job, attempt, to: requester, usedMs, receipt: signature })
 }
 
 /** The ledger value of countersigned usage, in ms of the reference GPU. */

@@ -7,7 +7,7 @@ import { CREDITS, TEST_CURRENCY } from '../payment/money.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../payment/policy.ts'
 import { validBids } from './bids.ts'
 import type { ProviderLive } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 
 /** The price in the advert. It names no chain that this node cannot read. */
@@ -29,11 +29,11 @@ export function isExempt({ owners = [], friends = [], chargeFriends }: ProviderS
 }
 
 /** The price for one requester. `chargeProblem` says whether it can pay that. */
-export function priceFor(turn: Turn, requester: PeerId, { pays }: Requirements): Price {
-  const listed = ownPrice(turn.state.live)
+export function priceFor(transition: Transition, requester: PeerId, { pays }: Requirements): Price {
+  const listed = ownPrice(transition.state.live)
   if (listed.payment === undefined) return listed
-  const settings = turn.state.live.settings as ProviderSettings
-  if (requester === turn.options.self || isExempt(settings, requester)) return { priceMicroPerGpuHour: 0 }
+  const settings = transition.state.live.settings as ProviderSettings
+  if (requester === transition.options.self || isExempt(settings, requester)) return { priceMicroPerGpuHour: 0 }
   const isFriend = settings.friends?.includes(requester) === true
   const { currency, chain } = listed.payment
   const usesChannel = chain === pays?.chain && (!isFriend || currency === TEST_CURRENCY)
@@ -41,40 +41,45 @@ export function priceFor(turn: Turn, requester: PeerId, { pays }: Requirements):
 }
 
 /** Why this requester cannot pay a price in a currency, or undefined. */
-export function chargeProblem(turn: Turn, requester: PeerId, needs: Requirements): Mismatch | undefined {
-  const price = priceFor(turn, requester, needs)
+export function chargeProblem(transition: Transition, requester: PeerId, needs: Requirements): Mismatch | undefined {
+  const price = priceFor(transition, requester, needs)
   if (price.payment === undefined) return undefined
   const { currency, chain } = price.payment
   const { pays } = needs
   if (pays?.currency !== currency) return currencyMismatch(pays?.currency, currency)
   // Not a refusal of the price, for which released requesters would advise a higher --max-price.
-  if (chain !== undefined && turn.state.live.wallet?.isChainUnreadable === true)
+  if (chain !== undefined && transition.state.live.wallet?.isChainUnreadable === true)
     return (
       priceMismatch(needs, price) ??
       mismatch(RefusalCode.noRuntime, UNREADABLE_CHAIN_FIELD, `a channel on ${chain}`, 'no working RPC endpoint')
     )
-  if (chain !== undefined || (currency !== TEST_CURRENCY && knowsRequester(turn, requester)))
+  if (chain !== undefined || (currency !== TEST_CURRENCY && knowsRequester(transition, requester)))
     return priceMismatch(needs, price)
-  return mismatch(RefusalCode.price, 'chain', pays.chain ?? 'none', ownPrice(turn.state.live).payment?.chain ?? 'none')
+  return mismatch(
+    RefusalCode.price,
+    'chain',
+    pays.chain ?? 'none',
+    ownPrice(transition.state.live).payment?.chain ?? 'none'
+  )
 }
 
 /** Only peers that the owner knows get a statement, which nothing enforces, or may leave a job unattended. */
-export function knowsRequester({ state }: Turn, requester: PeerId): boolean {
+export function knowsRequester({ state }: Transition, requester: PeerId): boolean {
   const { allow = [], friends = [] } = state.live.settings ?? {}
   return state.live.isPrivate === true || allow.includes(requester) || friends.includes(requester)
 }
 
 /** An Award must meet the current price or a valid bid for this job, which a later attempt may still use. */
-export function awardPriceProblem(turn: Turn, award: MessageOf<'award'>): Mismatch | undefined {
+export function awardPriceProblem(transition: Transition, award: MessageOf<'award'>): Mismatch | undefined {
   const { from, body } = award
   const { currency = CREDITS, chain } = body.payment ?? {}
-  const current = priceFor(turn, from, body.needs)
-  const prices = [current, ...validBids(turn.state.live.bids, from, body.job, turn.at.monoMs)]
+  const current = priceFor(transition, from, body.needs)
+  const prices = [current, ...validBids(transition.state.live.bids, from, body.job, transition.at.monoMs)]
   const inCurrency = prices.filter(({ payment }) => (payment?.currency ?? CREDITS) === currency)
   if (inCurrency.length === 0)
     return mismatch(RefusalCode.price, 'currency', currency, current.payment?.currency ?? CREDITS)
   const comparable = inCurrency.filter(({ payment }) => payment?.chain === chain)
-  if (comparable.length === 0 || (chain !== undefined && channelOf(turn, award) === undefined))
+  if (comparable.length === 0 || (chain !== undefined && channelOf(transition, award) === undefined))
     return mismatch(RefusalCode.price, 'chain', chain ?? 'none', current.payment?.chain ?? 'none')
   const least = Math.min(...comparable.map((price) => price.priceMicroPerGpuHour))
   if (body.priceMicroPerGpuHour >= least) return undefined
@@ -82,8 +87,11 @@ export function awardPriceProblem(turn: Turn, award: MessageOf<'award'>): Mismat
 }
 
 /** The channel through which an Award is paid, if this node's wallet is on its chain. */
-export function channelOf(turn: Turn, { from, body: { payment, payer } }: MessageOf<'award'>): Channel | undefined {
-  const { wallet } = turn.state.live
+export function channelOf(
+  transition: Transition,
+  { from, body: { payment, payer } }: MessageOf<'award'>
+): Channel | undefined {
+  const { wallet } = transition.state.live
   if (payer === undefined || wallet?.payee === undefined || wallet.chain !== payment?.chain) return undefined
-  return { chain: wallet.chain, payer, requester: from, provider: turn.options.self, ...wallet.payee }
+  return { chain: wallet.chain, payer, requester: from, provider: transition.options.self, ...wallet.payee }
 }

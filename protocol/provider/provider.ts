@@ -20,7 +20,7 @@ import { onMessage } from './route-message.ts'
 import { onReport } from './route-report.ts'
 import { onTimer } from './route-timer.ts'
 import { initialState, leaseKey, type ProviderState, type ProviderTable } from './state.ts'
-import { Turn } from './turn.ts'
+import { Transition } from './transition.ts'
 import { emptyLedger } from '../reputation/ledger.ts'
 import { reserveForWaiting } from './bidding/reservations.ts'
 import { PLACES_TIMER, updatePlaces, watchPlaces } from './bidding/places.ts'
@@ -40,75 +40,78 @@ export function createProvider(options: PeerOptions) {
       at: Moment,
       reputation = emptyLedger()
     ): Decision<ProviderState, ProviderRecord> {
-      const turn = new Turn(options, state, at, { reputation, origin: input.type === 'message' ? input.origin : '' })
-      for (const lease of handle(turn, input)) settle(turn, lease)
-      reserveForWaiting(turn)
-      watchPlaces(turn, state.live)
-      emitAccounts(turn, state.table)
-      return turn
+      const transition = new Transition(options, state, at, {
+        reputation,
+        origin: input.type === 'message' ? input.origin : ''
+      })
+      for (const lease of handle(transition, input)) settle(transition, lease)
+      reserveForWaiting(transition)
+      watchPlaces(transition, state.live)
+      emitAccounts(transition, state.table)
+      return transition
     }
   }
 }
 
 /** Handles an input, and returns the leases that may now be able to advance. */
-function handle(turn: Turn, input: Input): LeaseKey[] {
+function handle(transition: Transition, input: Input): LeaseKey[] {
   switch (input.type) {
     case 'message':
-      return receive(turn, input.message, input.via)
+      return receive(transition, input.message, input.via)
     case 'timer':
-      if (input.key === ADVERT_TIMER) announce(turn)
-      else if (input.key === PLACES_TIMER) updatePlaces(turn)
-      else return onTimer(turn, input.key)
+      if (input.key === ADVERT_TIMER) announce(transition)
+      else if (input.key === PLACES_TIMER) updatePlaces(transition)
+      else return onTimer(transition, input.key)
       return []
     case 'report':
-      return onReport(turn, input.report) ?? []
+      return onReport(transition, input.report) ?? []
     case 'command':
-      return command(turn, input.command)
+      return command(transition, input.command)
     case 'restarted':
-      onRestarted(turn)
-      return all(turn)
+      onRestarted(transition)
+      return all(transition)
     default:
       return []
   }
 }
 
-function receive(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct'): LeaseKey[] {
+function receive(transition: Transition, message: Signed<Message>, via: 'gossip' | 'direct'): LeaseKey[] {
   const { body, from } = message
   if (!('job' in body)) return []
-  noteOwnEpochs(turn, message)
+  noteOwnEpochs(transition, message)
   const lease = leaseKey(body.job, body.attempt)
-  const row = turn.row(lease)
-  if (row !== undefined) noteHeard(turn, row, from, body.type)
-  if ('voucher' in body && body.voucher !== undefined) keepVoucher(turn, row, from, body.voucher)
-  onMessage(turn, message, via)
-  if (body.type === 'award') return all(turn)
+  const row = transition.row(lease)
+  if (row !== undefined) noteHeard(transition, row, from, body.type)
+  if ('voucher' in body && body.voucher !== undefined) keepVoucher(transition, row, from, body.voucher)
+  onMessage(transition, message, via)
+  if (body.type === 'award') return all(transition)
   // An offer creates no lease, and rarely concerns an existing one.
   return row === undefined && body.type === 'jobOffer' ? [] : [lease]
 }
 
-function command(turn: Turn, order: Command): LeaseKey[] {
-  if (order.type === 'setProvider') changeSettings(turn, order.settings)
-  if (order.type === 'eraseJob') eraseJob(turn, order)
+function command(transition: Transition, order: Command): LeaseKey[] {
+  if (order.type === 'setProvider') changeSettings(transition, order.settings)
+  if (order.type === 'eraseJob') eraseJob(transition, order)
   if (order.type !== 'endLeases') return []
-  endLeases(turn, order)
-  return all(turn)
+  endLeases(transition, order)
+  return all(transition)
 }
 
-function all(turn: Turn): LeaseKey[] {
-  const { leases, gangs } = turn.state.table
+function all(transition: Transition): LeaseKey[] {
+  const { leases, gangs } = transition.state.table
   return [...new Set([...Object.keys(leases), ...Object.keys(gangs)])]
 }
 
 /** Advances a lease as far as possible, in lifecycle order. Each step is idempotent. */
-function settle(turn: Turn, lease: LeaseKey): void {
-  const { leases, gangs } = turn.state.table
+function settle(transition: Transition, lease: LeaseKey): void {
+  const { leases, gangs } = transition.state.table
   if (leases[lease] === undefined && gangs[lease] === undefined) return
-  settleMesh(turn, lease)
-  settleWork(turn, lease)
-  settleReady(turn, lease)
-  settleStart(turn, lease)
-  if (turn.row(lease)?.resilient === true) settleTraining(turn, lease)
-  else settleExits(turn, lease)
-  settleOutcome(turn, lease)
-  settleFinish(turn, lease)
+  settleMesh(transition, lease)
+  settleWork(transition, lease)
+  settleReady(transition, lease)
+  settleStart(transition, lease)
+  if (transition.row(lease)?.resilient === true) settleTraining(transition, lease)
+  else settleExits(transition, lease)
+  settleOutcome(transition, lease)
+  settleFinish(transition, lease)
 }

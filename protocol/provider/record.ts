@@ -33,7 +33,7 @@ interface LeaseRecordBase extends JournalRecord {
   epoch: number
 }
 
-/** Records that are journalled. `mono` and `wall` are the times of their turn. */
+/** Records that are journalled. `mono` and `wall` are the times of their transition. */
 export type DurableRecord = LeaseRecordBase &
   (
     | {

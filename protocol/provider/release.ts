@@ -8,51 +8,59 @@ import { dropHold } from './lease/hold.ts'
 import { rows } from './units.ts'
 import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { outcomeOf, refusal } from '../messages/make.ts'
 import { dropsOut } from './lease/drop-out.ts'
 
 /** The answer is Withdrawn if nothing was started and nothing will be, else Finish or LeaseEnd. */
-export function onRelease(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'release'>): void {
+export function onRelease(
+  transition: Transition,
+  row: LeaseRow | undefined,
+  { from, body }: MessageOf<'release'>
+): void {
   if (row === undefined || row.requester !== from) {
-    return turn.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
+    return transition.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
   }
-  if (row.phase === LeasePhase.held) dropHold(turn, row, RefusalCode.holdExpired, 'hold:released')
-  if (row.commit === undefined) return sendWithdrawn(turn, row)
-  const gang = turn.gang(row.lease)
-  if (gang !== undefined && !dropsOut(turn, row, body.cause)) return releaseGang(turn, row, gang, body.cause)
-  if (isLive(row.phase)) return endLease(turn, row, body.cause, 'released by the requester')
-  if (row.end !== undefined) turn.send(from, row.end)
+  if (row.phase === LeasePhase.held) dropHold(transition, row, RefusalCode.holdExpired, 'hold:released')
+  if (row.commit === undefined) return sendWithdrawn(transition, row)
+  const gang = transition.gang(row.lease)
+  if (gang !== undefined && !dropsOut(transition, row, body.cause))
+    return releaseGang(transition, row, gang, body.cause)
+  if (isLive(row.phase)) return endLease(transition, row, body.cause, 'released by the requester')
+  if (row.end !== undefined) transition.send(from, row.end)
 }
 
-function sendWithdrawn(turn: Turn, { requester, job, attempt }: LeaseRow): void {
-  turn.send(requester, { type: 'withdrawn', job, attempt })
+function sendWithdrawn(transition: Transition, { requester, job, attempt }: LeaseRow): void {
+  transition.send(requester, { type: 'withdrawn', job, attempt })
 }
 
 /** At the lead a Release ends the attempt. Once this is journalled, nothing starts any more. */
-function releaseGang(turn: Turn, row: LeaseRow, gang: Gang, cause: EndCause): void {
+function releaseGang(transition: Transition, row: LeaseRow, gang: Gang, cause: EndCause): void {
   const detail = 'released by the requester'
   const known = gang.outcome !== undefined
   if (gang.started === undefined) {
-    endUnstarted(turn, gang, detail, '')
-    endLease(turn, row, cause, detail)
-    sendWithdrawn(turn, row)
+    endUnstarted(transition, gang, detail, '')
+    endLease(transition, row, cause, detail)
+    sendWithdrawn(transition, row)
   } else if (!known) {
-    decideOutcome(turn, gang, outcomeOf(cause, detail))
+    decideOutcome(transition, gang, outcomeOf(cause, detail))
   } else {
-    sendLatest(turn, gang, row.requester)
+    sendLatest(transition, gang, row.requester)
   }
-  if (row.end !== undefined) turn.send(row.requester, row.end)
+  if (row.end !== undefined) transition.send(row.requester, row.end)
 }
 
 /** Ends all or selected holds and leases at the owner's request, and with them the gangs that this node leads. */
-export function endLeases(turn: Turn, { cause, job, requesters }: Extract<Command, { type: 'endLeases' }>): void {
-  for (const row of rows(turn)) {
+export function endLeases(
+  transition: Transition,
+  { cause, job, requesters }: Extract<Command, { type: 'endLeases' }>
+): void {
+  for (const row of rows(transition)) {
     if ((job ?? row.job) !== row.job || requesters?.includes(row.requester) === false) continue
-    if (row.phase === LeasePhase.held) dropHold(turn, row, RefusalCode.draining, 'hold:released')
+    if (row.phase === LeasePhase.held) dropHold(transition, row, RefusalCode.draining, 'hold:released')
     else if (isLive(row.phase)) {
-      endLease(turn, row, cause, 'the provider stopped')
-      announceStop(turn, row.lease)
+      endLease(transition, row, cause, 'the provider stopped')
+      announceStop(transition, row.lease)
     }
   }
 }

@@ -11,39 +11,41 @@ import { restartIntroductions, reportIntroductionUse } from './introductions.ts'
 import { rows, signedUsage } from './units.ts'
 import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'
-import { timerKey, type Turn } from './turn.ts'
+import { timerKey, type Transition } from './transition.ts'
 
 /** The first input after a replay. Timers and idempotent effects are started again. */
-export function onRestarted(turn: Turn): void {
-  turn.updateLive({ restartedAt: turn.at.wallMs })
-  for (const row of rows(turn)) restartRow(turn, row)
-  for (const gang of Object.values(turn.state.table.gangs)) restartGang(turn, gang)
-  for (const lease of Object.keys(turn.state.table.copies)) keepCopy(turn, lease)
-  restartIntroductions(turn)
+export function onRestarted(transition: Transition): void {
+  transition.updateLive({ restartedAt: transition.at.wallMs })
+  for (const row of rows(transition)) restartRow(transition, row)
+  for (const gang of Object.values(transition.state.table.gangs)) restartGang(transition, gang)
+  for (const lease of Object.keys(transition.state.table.copies)) keepCopy(transition, lease)
+  restartIntroductions(transition)
 }
 
-function restartRow(turn: Turn, row: LeaseRow): void {
-  if (row.phase === LeasePhase.held) return dropHold(turn, row, RefusalCode.holdExpired, 'hold:released')
+function restartRow(transition: Transition, row: LeaseRow): void {
+  if (row.phase === LeasePhase.held) return dropHold(transition, row, RefusalCode.holdExpired, 'hold:released')
   if (isLive(row.phase))
     // The time of the crash is unknown and the monotonic clock was reset, so bill only the signed usage.
-    return endLease(turn, row, EndCause.restarted, 'the provider’s node restarted', { used: signedUsage(turn, row) })
-  if (row.phase === LeasePhase.stopping) return stopWork(turn, row, row.ending?.usage !== undefined)
-  const left = (row.endedAt ?? turn.at.wallMs) + unansweredMs(row) - turn.at.wallMs
+    return endLease(transition, row, EndCause.restarted, 'the provider’s node restarted', {
+      used: signedUsage(transition, row)
+    })
+  if (row.phase === LeasePhase.stopping) return stopWork(transition, row, row.ending?.usage !== undefined)
+  const left = (row.endedAt ?? transition.at.wallMs) + unansweredMs(row) - transition.at.wallMs
   const wait = row.phase === LeasePhase.ended && !row.acked.includes(row.requester) ? left : answerMs(row)
-  turn.setTimer(timerKey('phase', row.lease), wait)
-  if (row.signature !== undefined) reportIntroductionUse(turn, row)
-  sendEnd(turn, row.lease)
+  transition.setTimer(timerKey('phase', row.lease), wait)
+  if (row.signature !== undefined) reportIntroductionUse(transition, row)
+  sendEnd(transition, row.lease)
 }
 
-function restartGang(turn: Turn, gang: Gang): void {
+function restartGang(transition: Transition, gang: Gang): void {
   const { lease, phase, commit } = gang
-  if (phase === GangPhase.finishing) turn.setTimer(timerKey('gang', lease), STRAGGLERS_MS)
-  if (phase === GangPhase.keeping) keepOutputs(turn, lease)
-  if (phase === GangPhase.closed) turn.setTimer(timerKey('gang', lease), ANSWER_TTL_MS)
+  if (phase === GangPhase.finishing) transition.setTimer(timerKey('gang', lease), STRAGGLERS_MS)
+  if (phase === GangPhase.keeping) keepOutputs(transition, lease)
+  if (phase === GangPhase.closed) transition.setTimer(timerKey('gang', lease), ANSWER_TTL_MS)
   if (phase === GangPhase.serving) {
-    const left = (gang.outcomeAt ?? 0) + commit.terms.retentionMs - turn.at.wallMs
-    turn.setTimer(timerKey('gang', lease), left)
-    sendResult(turn, lease)
+    const left = (gang.outcomeAt ?? 0) + commit.terms.retentionMs - transition.at.wallMs
+    transition.setTimer(timerKey('gang', lease), left)
+    sendResult(transition, lease)
   }
-  sendFinish(turn, lease)
+  sendFinish(transition, lease)
 }

@@ -23,53 +23,56 @@ import { onRelease } from './release.ts'
 import { onAskRefused, onLeaseRenew } from './lease/renewal.ts'
 import { type Gang, type LeaseRow, leaseKey } from './state.ts'
 import { LeasePhase } from './lease-phases.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { onFreeRefused } from './bidding/reservations.ts'
 import { refusal } from '../messages/make.ts'
 import { onSyncStatus } from './lease/sync.ts'
 import { onAmendment } from './gang/amendment.ts'
 
 /** Passes a message to its handler. Messages that are not for a provider are ignored. */
-export function onMessage(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct'): void {
+export function onMessage(transition: Transition, message: Signed<Message>, via: 'gossip' | 'direct'): void {
   const { body } = message
-  const onOffer = turn.state.live.settings?.pool === undefined ? onJobOffer : onPoolOffer
-  if (body.type === 'jobOffer') return onOffer(turn, message as MessageOf<'jobOffer'>, via)
+  const onOffer = transition.state.live.settings?.pool === undefined ? onJobOffer : onPoolOffer
+  if (body.type === 'jobOffer') return onOffer(transition, message as MessageOf<'jobOffer'>, via)
   if (!('job' in body)) return
   if (body.type === 'refusal' && (body.of === 'free' || body.of === 'bid'))
-    return onFreeRefused(turn, message as MessageOf<'refusal'>)
+    return onFreeRefused(transition, message as MessageOf<'refusal'>)
   const lease = leaseKey(body.job, body.attempt)
-  const row = turn.row(lease)
+  const row = transition.row(lease)
   const anyHandler = handlerIn(ANY_HANDLERS, body.type)
-  if (anyHandler !== undefined) return anyHandler(turn, row, message)
+  if (anyHandler !== undefined) return anyHandler(transition, row, message)
   const rowHandler = handlerIn(LEASE_HANDLERS, body.type)
-  if (rowHandler !== undefined) return row === undefined ? dropUnknown(turn, message) : rowHandler(turn, row, message)
+  if (rowHandler !== undefined)
+    return row === undefined ? dropUnknown(transition, message) : rowHandler(transition, row, message)
   const gangHandler = handlerIn(GANG_HANDLERS, body.type)
-  const gang = turn.gang(lease)
+  const gang = transition.gang(lease)
   if (gangHandler !== undefined)
-    return gang === undefined ? dropUnknown(turn, message) : gangHandler(turn, gang, message)
+    return gang === undefined ? dropUnknown(transition, message) : gangHandler(transition, gang, message)
 }
 
-type Handlers<A> = { readonly [T in MessageType]?: (turn: Turn, about: A, message: MessageOf<T>) => void }
+type Handlers<A> = { readonly [T in MessageType]?: (transition: Transition, about: A, message: MessageOf<T>) => void }
 
 /** A handler in these tables only gets messages of its own type. */
 function handlerIn<A>(handlers: Handlers<A>, type: MessageType) {
-  return handlers[type] as ((turn: Turn, about: A, message: Signed<Message>) => void) | undefined
+  return handlers[type] as ((transition: Transition, about: A, message: Signed<Message>) => void) | undefined
 }
 
 /** Messages that are answered even if the lease is unknown. */
 const ANY_HANDLERS: Handlers<LeaseRow | undefined> = Object.freeze({
-  award: (turn, _, message) => onAward(turn, message),
-  commit(turn, row, message) {
+  award: (transition, _, message) => onAward(transition, message),
+  commit(transition, row, message) {
     const isLeased = row?.commit !== undefined && row.requester === message.from
-    return isLeased && message.body.amendment !== undefined ? onAmendment(turn, row, message) : onCommit(turn, message)
+    return isLeased && message.body.amendment !== undefined
+      ? onAmendment(transition, row, message)
+      : onCommit(transition, message)
   },
-  poolDemand: (turn, _, message) => onPoolDemand(turn, message),
+  poolDemand: (transition, _, message) => onPoolDemand(transition, message),
   release: onRelease,
   renewAsk: onRenewAsk,
   statusAsk: onStatusAsk,
-  resultAck: (turn, _, message) => resultAck(turn, message),
-  introductionShown: (turn, _, message) => onIntroductionShown(turn, message),
-  introductionUsed: (turn, _, message) => onIntroductionUsed(turn, message)
+  resultAck: (transition, _, message) => resultAck(transition, message),
+  introductionShown: (transition, _, message) => onIntroductionShown(transition, message),
+  introductionUsed: (transition, _, message) => onIntroductionUsed(transition, message)
 })
 
 /** Messages about a lease of this provider. */
@@ -84,7 +87,7 @@ const LEASE_HANDLERS: Handlers<LeaseRow> = Object.freeze({
   finish: onFinish,
   leaseEndAck: onLeaseEndAck,
   result: onResult,
-  withdrawn: (turn, row, { from }) => onWithdrawn(turn, row, from),
+  withdrawn: (transition, row, { from }) => onWithdrawn(transition, row, from),
   refusal: onRefusal
 })
 
@@ -96,28 +99,28 @@ const GANG_HANDLERS: Handlers<Gang> = Object.freeze({
   leaseEnd: onLeaseEnd
 })
 
-function resultAck(turn: Turn, { from, body }: MessageOf<'resultAck'>): void {
+function resultAck(transition: Transition, { from, body }: MessageOf<'resultAck'>): void {
   const lease = leaseKey(body.job, body.attempt)
-  const gang = turn.gang(lease)
-  const copy = turn.state.table.copies[lease]
-  if (gang !== undefined) onResultAck(turn, gang, from)
-  else if (copy !== undefined) onCopyAck(turn, copy, from)
+  const gang = transition.gang(lease)
+  const copy = transition.state.table.copies[lease]
+  if (gang !== undefined) onResultAck(transition, gang, from)
+  else if (copy !== undefined) onCopyAck(transition, copy, from)
 }
 
 /**
  * After a refused RenewAsk the next peer is asked. If the lead refuses a Withdraw, it does not know the attempt and has
  * started nothing.
  */
-function onRefusal(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'refusal'>): void {
-  if (body.of === 'renewAsk') onAskRefused(turn, row, from)
+function onRefusal(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'refusal'>): void {
+  if (body.of === 'renewAsk') onAskRefused(transition, row, from)
   if (body.of !== 'withdraw' || row.phase !== LeasePhase.withdrawing || from !== row.commit?.driver) return
-  endLease(turn, row, EndCause.notStarted, `the driver’s member refused the Withdraw: ${body.code}`)
+  endLease(transition, row, EndCause.notStarted, `the driver’s member refused the Withdraw: ${body.code}`)
 }
 
-function dropUnknown(turn: Turn, { from, body }: Signed<Message>): void {
+function dropUnknown(transition: Transition, { from, body }: Signed<Message>): void {
   if (!('job' in body)) return
   if (body.type === 'withdraw') {
-    turn.send(from, refusal('withdraw', body, { code: RefusalCode.unknown, field: 'job' }))
+    transition.send(from, refusal('withdraw', body, { code: RefusalCode.unknown, field: 'job' }))
   }
-  turn.drop(from, body, 'no such lease here', { attempt: body.attempt })
+  transition.drop(from, body, 'no such lease here', { attempt: body.attempt })
 }

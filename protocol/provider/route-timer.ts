@@ -21,24 +21,24 @@ import { onIntroductionOver, sendUse } from './introductions.ts'
 import { askRenewal, checkOrphan, lapse } from './lease/renewal.ts'
 import type { LeaseRow } from './state.ts'
 import type { LeasePhase } from './lease-phases.ts'
-import { timerKey, type Turn } from './turn.ts'
+import { timerKey, type Transition } from './transition.ts'
 import { forgetOld } from './waiting.ts'
 import { endUnfunded, isFunded, readDeposit } from './lease/deposit.ts'
 
 /** Handles a timer and returns the lease that it is about. */
-export function onTimer(turn: Turn, key: string): LeaseKey[] {
+export function onTimer(transition: Transition, key: string): LeaseKey[] {
   const [owner, kind = '', job, attempt, peer = ''] = key.split('/')
   if (owner !== 'provider' || job === undefined || attempt === undefined) return []
   const lease = `${job}/${attempt}`
-  const row = turn.row(lease)
-  if (row !== undefined && Object.hasOwn(LEASE_TIMERS, kind)) LEASE_TIMERS[kind]?.(turn, row)
-  if (kind === 'offer') sendOffer(turn, lease, peer)
-  if (Object.hasOwn(GANG_TIMERS, kind)) GANG_TIMERS[kind]?.(turn, lease)
+  const row = transition.row(lease)
+  if (row !== undefined && Object.hasOwn(LEASE_TIMERS, kind)) LEASE_TIMERS[kind]?.(transition, row)
+  if (kind === 'offer') sendOffer(transition, lease, peer)
+  if (Object.hasOwn(GANG_TIMERS, kind)) GANG_TIMERS[kind]?.(transition, lease)
   return [lease]
 }
 
-const LEASE_TIMERS: Readonly<Record<string, (turn: Turn, row: LeaseRow) => void>> = Object.freeze({
-  phase: (turn, row) => ON_PHASE_OVER[row.phase](turn, row),
+const LEASE_TIMERS: Readonly<Record<string, (transition: Transition, row: LeaseRow) => void>> = Object.freeze({
+  phase: (transition, row) => ON_PHASE_OVER[row.phase](transition, row),
   lapse,
   deposit: readDeposit,
   late: askRenewal,
@@ -46,13 +46,13 @@ const LEASE_TIMERS: Readonly<Record<string, (turn: Turn, row: LeaseRow) => void>
   beat: onHeartbeatTimer,
   use: sendUse,
   ready: sendReady,
-  withdraw: (turn, row) => sendWithdraw(turn, row.lease),
-  exited: (turn, row) => sendExited(turn, row.lease),
-  leaseEnd: (turn, row) => sendEnd(turn, row.lease)
+  withdraw: (transition, row) => sendWithdraw(transition, row.lease),
+  exited: (transition, row) => sendExited(transition, row.lease),
+  leaseEnd: (transition, row) => sendEnd(transition, row.lease)
 })
 
-const GANG_TIMERS: Readonly<Record<string, (turn: Turn, lease: LeaseKey) => void>> = Object.freeze({
-  // A reservation has expired. The next requester is notified at the end of this turn.
+const GANG_TIMERS: Readonly<Record<string, (transition: Transition, lease: LeaseKey) => void>> = Object.freeze({
+  // A reservation has expired. The next requester is notified at the end of this transition.
   call: forgetOld,
   introduced: onIntroductionOver,
   started: sendStarted,
@@ -60,43 +60,43 @@ const GANG_TIMERS: Readonly<Record<string, (turn: Turn, lease: LeaseKey) => void
   inspection: onInspectionOver,
   finish: sendFinish,
   result: sendResult,
-  gang: (turn, lease) => {
-    const gang = turn.gang(lease)
-    if (gang !== undefined) onGangTimer(turn, gang)
+  gang: (transition, lease) => {
+    const gang = transition.gang(lease)
+    if (gang !== undefined) onGangTimer(transition, gang)
   },
-  copy: (turn, lease) => {
-    const copy = turn.state.table.copies[lease]
-    if (copy !== undefined) onCopyTimer(turn, copy)
+  copy: (transition, lease) => {
+    const copy = transition.state.table.copies[lease]
+    if (copy !== undefined) onCopyTimer(transition, copy)
   }
 })
 
 /** What happens when a phase of a lease lasts too long (`LEASE_TRANSITIONS`). */
-const ON_PHASE_OVER: Readonly<Record<LeasePhase, (turn: Turn, row: LeaseRow) => void>> = Object.freeze({
-  held: (turn, row) => dropHold(turn, row, RefusalCode.holdExpired, 'hold:expired'),
+const ON_PHASE_OVER: Readonly<Record<LeasePhase, (transition: Transition, row: LeaseRow) => void>> = Object.freeze({
+  held: (transition, row) => dropHold(transition, row, RefusalCode.holdExpired, 'hold:expired'),
   leased: formingOver,
-  withdrawing: (turn, row) =>
-    endLease(turn, row, EndCause.notStarted, 'the driver’s member did not answer the Withdraw'),
+  withdrawing: (transition, row) =>
+    endLease(transition, row, EndCause.notStarted, 'the driver’s member did not answer the Withdraw'),
   running: termOver,
   lapsed: termOver,
-  stopping: (turn, row) => stopWork(turn, row, row.ending?.usage !== undefined),
+  stopping: (transition, row) => stopWork(transition, row, row.ending?.usage !== undefined),
   ended: forgetLease,
   over: forgetLease,
   forgotten: () => undefined
 })
 
-function termOver(turn: Turn, row: LeaseRow): void {
-  const afterLead = row.commit?.driver !== turn.options.self
-  endLease(turn, row, EndCause.termOver, 'the lease’s term is over', { afterLead })
+function termOver(transition: Transition, row: LeaseRow): void {
+  const afterLead = row.commit?.driver !== transition.options.self
+  endLease(transition, row, EndCause.termOver, 'the lease’s term is over', { afterLead })
 }
 
 /**
  * There was no Started in time. The lead ends the attempt; another member asks to withdraw. Both wait while an environment is
  * being made.
  */
-function formingOver(turn: Turn, row: LeaseRow): void {
-  if (!isFunded(turn, row)) return endUnfunded(turn, row)
-  if (waitsForPreparation(turn, row)) return turn.setTimer(timerKey('phase', row.lease), PREPARING_AGAIN_MS)
-  const gang = turn.gang(row.lease)
-  if (gang === undefined) return withdraw(turn, row)
-  endUnstarted(turn, gang, 'not all members were ready within the phase timeout', firstUnready(gang) ?? '')
+function formingOver(transition: Transition, row: LeaseRow): void {
+  if (!isFunded(transition, row)) return endUnfunded(transition, row)
+  if (waitsForPreparation(transition, row)) return transition.setTimer(timerKey('phase', row.lease), PREPARING_AGAIN_MS)
+  const gang = transition.gang(row.lease)
+  if (gang === undefined) return withdraw(transition, row)
+  endUnstarted(transition, gang, 'not all members were ready within the phase timeout', firstUnready(gang) ?? '')
 }

@@ -1,16 +1,16 @@
 /** Requesters' signed measurements of this provider's speed, which it attaches to its bids. */
 import type { LeaseEndAck, PeerId, Signed, SpeedNote } from '../messages/messages.ts'
 import { MAX_SPEED_NOTES } from '../messages/shape.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 /** Only the newest notes are kept. */
 const MAX_KEPT = 64
 
 /** Remembers those notes that somebody else wrote about this provider. */
-export function noteSpeeds(turn: Turn, notes: ReadonlyArray<Signed<SpeedNote>>): void {
-  const { self } = turn.options
+export function noteSpeeds(transition: Transition, notes: ReadonlyArray<Signed<SpeedNote>>): void {
+  const { self } = transition.options
   const byOthers = notes.filter(({ from, body }) => body.provider === self && from !== self)
-  turn.updateLive({ speeds: withNotes(turn.state.live.speeds, byOthers) })
+  transition.updateLive({ speeds: withNotes(transition.state.live.speeds, byOthers) })
 }
 
 /** Extracts the speed note from a countersigned receipt, if both have the same signer. */

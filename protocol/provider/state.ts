@@ -262,7 +262,7 @@ export interface ProviderLive {
   repeats: Record<string, number>
   /** Queued requesters and their reservations. Absent until the first one is queued. */
   queue?: WaitQueue
-  /** The friends and members that have had a turn, most recent last. */
+  /** The friends and members that have been served, most recent last. */
   served?: readonly string[]
   pool?: PoolState
   wallet?: WalletInfo | undefined

@@ -7,7 +7,7 @@ import type { LeaseKey } from '../effects.ts'
 import type { Requirements } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { Share } from './queue-state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 /** The strangers' fraction of the time, unless the network's maintainers set another. */
 const DEFAULT_SHARE = 0.03
@@ -19,27 +19,27 @@ const LONGEST_RUN_MS = 3_600_000
 export const NO_SHARE: Share = Object.freeze({ savedMs: 0, mono: 0, runs: Object.freeze({}) })
 
 /** Refills the bucket and charges the runs that have ended. Returns the same object if none has. */
-export function settled(turn: Turn, share: Share): Share {
-  const ended = Object.keys(share.runs).filter((lease) => !takesUnits(turn.row(lease)?.phase ?? 'forgotten'))
+export function settled(transition: Transition, share: Share): Share {
+  const ended = Object.keys(share.runs).filter((lease) => !takesUnits(transition.row(lease)?.phase ?? 'forgotten'))
   if (ended.length === 0) return share
   const used = ended.map((lease) => {
-    const row = turn.row(lease)
+    const row = transition.row(lease)
     return row === undefined ? 0 : (row.sinceMono - row.heldMono) * row.grant.units.length
   })
   const runs = Object.fromEntries(Object.entries(share.runs).filter(([lease]) => !ended.includes(lease)))
-  return { savedMs: savedNow(turn, share) - sum(used), mono: turn.at.monoMs, runs }
+  return { savedMs: savedNow(transition, share) - sum(used), mono: transition.at.monoMs, runs }
 }
 
 /** The current balance, after deducting the expected usage of active runs. */
-export function leftMs(turn: Turn, share: Share): number {
+export function leftMs(transition: Transition, share: Share): number {
   const taken = Object.entries(share.runs).map(([lease, expected]) => {
-    const row = turn.row(lease)
-    return row === undefined ? 0 : Math.max(expected, (turn.at.monoMs - row.heldMono) * row.grant.units.length)
+    const row = transition.row(lease)
+    return row === undefined ? 0 : Math.max(expected, (transition.at.monoMs - row.heldMono) * row.grant.units.length)
   })
-  return savedNow(turn, share) - sum(taken)
+  return savedNow(transition, share) - sum(taken)
 }
 
-function savedNow({ at, state }: Turn, { savedMs, mono }: Share): number {
+function savedNow({ at, state }: Transition, { savedMs, mono }: Share): number {
   const { units: { length: units } = [], strangersPart = DEFAULT_SHARE } = state.live.settings ?? {}
   return Math.min(MAX_SAVED_MS * units, savedMs + strangersPart * (at.monoMs - mono) * units)
 }

@@ -7,15 +7,15 @@ import type { Bid, PeerId, UnitId, UnitOffer, UsageReceipt } from '../messages/m
 import type { Attempt } from './bids.ts'
 import { LeasePhase, takesUnits } from './lease-phases.ts'
 import { attemptKey, type LeaseRow, type Usage } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { PAID_LEASE_TTL_MS, RESTORED_GAP_MS } from '../limits.ts'
 import { billedGraceMs } from '../fit/paid-grace.ts'
 import { isReplacement } from '../messages/roster.ts'
 import { advanceAbsenceMs, takesAdvance } from '../fit/advance.ts'
 
 /** Units that a job can get now. */
-export function freeUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
-  const idle = idleUnits(turn, settings)
+export function freeUnits(transition: Transition, settings: ProviderSettings): UnitOffer[] {
+  const idle = idleUnits(transition, settings)
   return idle.some(isUnderTest(settings)) ? idle.filter((unit) => !isUnderTest(settings)(unit)) : idle
 }
 
@@ -24,8 +24,8 @@ export function isUnderTest({ testing = [] }: ProviderSettings): (unit: UnitOffe
 }
 
 /** Units without a hold or lease. */
-function idleUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
-  const taken = new Set(rows(turn).flatMap((row) => (takesUnits(row.phase) ? unitIds(row).map(wholeUnitOf) : [])))
+function idleUnits(transition: Transition, settings: ProviderSettings): UnitOffer[] {
+  const taken = new Set(rows(transition).flatMap((row) => (takesUnits(row.phase) ? unitIds(row).map(wholeUnitOf) : [])))
   return settings.units.filter((unit) => !taken.has(unit.unit))
 }
 
@@ -33,11 +33,13 @@ function idleUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
  * Whether `asking` may preempt this hold. Within one job, the later attempt wins. Between jobs, the higher hash of
  * (requester, job, attempt) wins.
  */
-export function isPreemptibleBy(turn: Turn, row: LeaseRow, asking: Attempt): boolean {
+export function isPreemptibleBy(transition: Transition, row: LeaseRow, asking: Attempt): boolean {
   if (row.phase !== LeasePhase.held) return false
   const { requester, job, attempt } = asking
   if (row.requester === requester && row.job === job) return row.attempt < attempt
-  return turn.compareHashes(attemptKey(row.requester, row.job, row.attempt), attemptKey(requester, job, attempt)) < 0
+  return (
+    transition.compareHashes(attemptKey(row.requester, row.job, row.attempt), attemptKey(requester, job, attempt)) < 0
+  )
 }
 
 export function unitIds(row: LeaseRow): UnitId[] {
@@ -45,33 +47,33 @@ export function unitIds(row: LeaseRow): UnitId[] {
 }
 
 /** All rows of the lease table. */
-export function rows(turn: Turn): LeaseRow[] {
-  return Object.values(turn.state.table.leases)
+export function rows(transition: Transition): LeaseRow[] {
+  return Object.values(transition.state.table.leases)
 }
 
 /** The usage since Started in unit-milliseconds. */
-export function elapsedUnitMs(turn: Turn, row: LeaseRow): number {
-  return row.grant.units.length * (turn.at.monoMs - (row.startedMono ?? turn.at.monoMs))
+export function elapsedUnitMs(transition: Transition, row: LeaseRow): number {
+  return row.grant.units.length * (transition.at.monoMs - (row.startedMono ?? transition.at.monoMs))
 }
 
 /** How much usage may be unsigned: the lease's ttl or the rest of its advance, in unit-milliseconds. */
-export function maxUnsignedUnitMs(turn: Turn, row: LeaseRow): number {
+export function maxUnsignedUnitMs(transition: Transition, row: LeaseRow): number {
   const { grant, commit, renewals } = row
   const { length } = grant.units
   const absenceMs = commit === undefined ? 0 : advanceAbsenceMs(commit.terms, commit.minNodes, grant.absence)
-  const advancedUnitMs = Math.min(length * advancedRunMs(turn, row) - renewals.unitMs, length * absenceMs)
+  const advancedUnitMs = Math.min(length * advancedRunMs(transition, row) - renewals.unitMs, length * absenceMs)
   return Math.max(length * leaseTtlMs(row), advancedUnitMs)
 }
 
 /** The lease's advance, or 0. It counts from the first renewal, which shows that the requester knows of the start. */
-export function advanceMs(turn: Turn, { grant, commit, renewals }: LeaseRow): number {
-  const applies = takesAdvance(grant) && renewals.unitMs > 0 && !isReplacement(commit, turn.options.self)
+export function advanceMs(transition: Transition, { grant, commit, renewals }: LeaseRow): number {
+  const applies = takesAdvance(grant) && renewals.unitMs > 0 && !isReplacement(commit, transition.options.self)
   return applies ? (commit?.terms.advanceMs ?? 0) : 0
 }
 
 /** The part of the advance that is not kept for the grace period. */
-export function advancedRunMs(turn: Turn, row: LeaseRow): number {
-  return Math.max(0, advanceMs(turn, row) - billedGraceMs(row.commit?.terms.graceMs))
+export function advancedRunMs(transition: Transition, row: LeaseRow): number {
+  return Math.max(0, advanceMs(transition, row) - billedGraceMs(row.commit?.terms.graceMs))
 }
 
 /** The requester chooses the terms, so a paid lease has its own cap. */
@@ -83,41 +85,43 @@ export function leaseTtlMs({ grant, commit }: LeaseRow): number {
  * How long the work has run beyond its signed usage. A renewal extends the lease from the point in time that it covers,
  * not from its arrival.
  */
-export function unsignedMs(turn: Turn, row: LeaseRow): number {
-  return (elapsedUnitMs(turn, row) - row.renewals.unitMs) / row.grant.units.length
+export function unsignedMs(transition: Transition, row: LeaseRow): number {
+  return (elapsedUnitMs(transition, row) - row.renewals.unitMs) / row.grant.units.length
 }
 
 /** What a bid or grant promises this requester for the time that it is away. */
-export function absenceFor(turn: Turn, requester: PeerId): Pick<Bid, 'absence'> {
-  const { maxOrphanMs, owners = [] } = turn.state.live.settings ?? {}
+export function absenceFor(transition: Transition, requester: PeerId): Pick<Bid, 'absence'> {
+  const { maxOrphanMs, owners = [] } = transition.state.live.settings ?? {}
   if (maxOrphanMs === undefined) return {}
-  const isOwner = requester === turn.options.self || owners.includes(requester)
-  return { absence: { knowsRequester: isOwner || knowsRequester(turn, requester), maxMs: maxOrphanMs } }
+  const isOwner = requester === transition.options.self || owners.includes(requester)
+  return { absence: { knowsRequester: isOwner || knowsRequester(transition, requester), maxMs: maxOrphanMs } }
 }
 
 /** Whether a lease has been without its requester for too long. An Award that needs its units ends it. */
-export function isOrphan(turn: Turn, row: LeaseRow): boolean {
-  if (row.phase === LeasePhase.running) return isPastCap(turn, row)
+export function isOrphan(transition: Transition, row: LeaseRow): boolean {
+  if (row.phase === LeasePhase.running) return isPastCap(transition, row)
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return false
-  return unsignedMs(turn, row) >= survivesAbsenceMs(row.commit.terms, row.grant.absence)
+  return unsignedMs(transition, row) >= survivesAbsenceMs(row.commit.terms, row.grant.absence)
 }
 
 /** Members renew each other's leases, which therefore never lapse. The owner's cap applies to them too. */
-function isPastCap(turn: Turn, { lease, grant, requester, startedMono }: LeaseRow): boolean {
+function isPastCap(transition: Transition, { lease, grant, requester, startedMono }: LeaseRow): boolean {
   if (!grant.absence?.maxMs || grant.payment !== undefined || startedMono === undefined) return false
-  return turn.at.monoMs - Math.max(startedMono, turn.member(lease).heard[requester] ?? 0) >= grant.absence.maxMs
+  return (
+    transition.at.monoMs - Math.max(startedMono, transition.member(lease).heard[requester] ?? 0) >= grant.absence.maxMs
+  )
 }
 
 /** Zero usage, for a lease that is not billed. Undefined if the lease never started. */
-export function unbilledUsage(turn: Turn, { startedAt }: LeaseRow): Usage | undefined {
+export function unbilledUsage(transition: Transition, { startedAt }: LeaseRow): Usage | undefined {
   if (startedAt === undefined) return undefined
-  return { startedAt, endedAt: Math.max(startedAt, turn.at.wallMs), unitMs: 0, signedUnitMs: 0 }
+  return { startedAt, endedAt: Math.max(startedAt, transition.at.wallMs), unitMs: 0, signedUnitMs: 0 }
 }
 
 /** The usage of a lease if only the signed part counts. Undefined for a lease without Started. */
-export function signedUsage(turn: Turn, { startedAt, renewals: { unitMs } }: LeaseRow): Usage | undefined {
+export function signedUsage(transition: Transition, { startedAt, renewals: { unitMs } }: LeaseRow): Usage | undefined {
   if (startedAt === undefined) return undefined
-  return { startedAt, endedAt: Math.max(startedAt, turn.at.wallMs), unitMs, signedUnitMs: unitMs }
+  return { startedAt, endedAt: Math.max(startedAt, transition.at.wallMs), unitMs, signedUnitMs: unitMs }
 }
 
 /**
@@ -126,16 +130,16 @@ export function signedUsage(turn: Turn, { startedAt, renewals: { unitMs } }: Lea
  * Overlapping intervals of one unit would form a double-lease proof, so this one starts after any that may already be
  * signed. That shortens it only if the clock was set back, or shortly after a restart.
  */
-export function unitTimeOf(turn: Turn, row: LeaseRow, usage: Usage): Pick<UsageReceipt, 'unitTime'> {
+export function unitTimeOf(transition: Transition, row: LeaseRow, usage: Usage): Pick<UsageReceipt, 'unitTime'> {
   const { requester, digest: commit } = row
-  const { self, edition } = turn.options
+  const { self, edition } = transition.options
   if (edition !== 2 || commit === undefined || requester === self) return {}
   const units = unitIds(row)
-  const { signedUntil = {} } = turn.state.table
-  const { restartedAt = Infinity } = turn.state.live
+  const { signedUntil = {} } = transition.state.table
+  const { restartedAt = Infinity } = transition.state.live
   // A journal restored from a backup may lack the most recently signed intervals.
   const knownFrom = usage.startedAt >= restartedAt ? restartedAt + RESTORED_GAP_MS : 0
   const sinceAt = Math.max(usage.startedAt, knownFrom, ...units.map((unit) => signedUntil[unit] ?? 0))
   const untilAt = usage.startedAt + Math.floor(usage.unitMs / units.length)
-  return untilAt > sinceAt ? { unitTime: turn.signed({ type: 'unitTime', units, commit, sinceAt, untilAt }) } : {}
+  return untilAt > sinceAt ? { unitTime: transition.signed({ type: 'unitTime', units, commit, sinceAt, untilAt }) } : {}
 }

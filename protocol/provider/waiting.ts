@@ -9,31 +9,35 @@ import type { Attempt } from './bids.ts'
 import type { WaitQueue, Waiting } from './queue-state.ts'
 import { NO_SHARE } from './strangers-share.ts'
 import { leaseKey } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 const EMPTY_QUEUE: WaitQueue = Object.freeze({ waiting: [], reservations: [], draw: '', share: NO_SHARE })
 
-export function queueOf({ state }: Turn): WaitQueue {
+export function queueOf({ state }: Transition): WaitQueue {
   return state.live.queue ?? EMPTY_QUEUE
 }
 
-export function updateQueue(turn: Turn, change: Partial<WaitQueue>): void {
-  turn.updateLive({ queue: { ...queueOf(turn), ...change } })
+export function updateQueue(transition: Transition, change: Partial<WaitQueue>): void {
+  transition.updateLive({ queue: { ...queueOf(transition), ...change } })
 }
 
 /**
  * Queues a refused job or refreshes its entry. Returns undefined for a first attempt without `waits`. Older versions
  * never set `waits`, so they are queued from their second attempt.
  */
-export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: JobOffer): Waiting | undefined {
-  if (turn.options.edition !== 2 || (!waits && asking.attempt === 1)) return undefined
-  const { monoMs } = turn.at
-  const { waiting, draw, share } = queueOf(turn)
+export function enqueue(
+  transition: Transition,
+  asking: Attempt,
+  { needs, waits = false }: JobOffer
+): Waiting | undefined {
+  if (transition.options.edition !== 2 || (!waits && asking.attempt === 1)) return undefined
+  const { monoMs } = transition.at
+  const { waiting, draw, share } = queueOf(transition)
   const before = waiting.find((entry) => isSameJob(entry, asking))
   const entry: Waiting = {
     ...asking,
     needs,
-    origin: turn.origin === '' ? (before?.origin ?? '') : turn.origin,
+    origin: transition.origin === '' ? (before?.origin ?? '') : transition.origin,
     sinceMono: before?.sinceMono ?? monoMs,
     askedMono: monoMs,
     ...(before?.introduced === undefined ? {} : { introduced: before.introduced }),
@@ -43,41 +47,41 @@ export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: J
   const others = waiting.filter((each) => each !== before)
   const kept = others.length < MAX_WAITING ? others : withoutMostFrequent(others)
   const isFirst = draw === ''
-  updateQueue(turn, {
+  updateQueue(transition, {
     waiting: [...kept, entry],
-    ...(isFirst ? { draw: String(turn.at.rng.uint32()), share: { ...share, mono: monoMs } } : {})
+    ...(isFirst ? { draw: String(transition.at.rng.uint32()), share: { ...share, mono: monoMs } } : {})
   })
   return entry
 }
 
 /** Records when a requester of an older version will poll again. */
-export function expectAgain(turn: Turn, entry: Waiting, afterMs: number): void {
-  const againMono = turn.at.monoMs + afterMs
-  const waiting = queueOf(turn).waiting.map((each) => (each === entry ? { ...each, againMono } : each))
-  updateQueue(turn, { waiting })
+export function expectAgain(transition: Transition, entry: Waiting, afterMs: number): void {
+  const againMono = transition.at.monoMs + afterMs
+  const waiting = queueOf(transition).waiting.map((each) => (each === entry ? { ...each, againMono } : each))
+  updateQueue(transition, { waiting })
 }
 
 /** Removes a job that has been served or no longer needs units. */
-export function dequeue(turn: Turn, asking: Pick<Attempt, 'requester' | 'job'>): void {
-  const { waiting } = queueOf(turn)
+export function dequeue(transition: Transition, asking: Pick<Attempt, 'requester' | 'job'>): void {
+  const { waiting } = queueOf(transition)
   const left = waiting.filter((entry) => !isSameJob(entry, asking))
-  if (left.length < waiting.length) updateQueue(turn, { waiting: left })
+  if (left.length < waiting.length) updateQueue(transition, { waiting: left })
 }
 
 /**
  * Drops stale queue entries and expired reservations. The reservation `ended` expires regardless of the clock. A
  * requester that did not claim its reservation may be offline, so its other jobs are dropped until it asks again.
  */
-export function forgetOld(turn: Turn, ended?: LeaseKey): void {
-  const { monoMs } = turn.at
-  const { waiting, reservations } = queueOf(turn)
+export function forgetOld(transition: Transition, ended?: LeaseKey): void {
+  const { monoMs } = transition.at
+  const { waiting, reservations } = queueOf(transition)
   const over = reservations.filter((each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === ended)
   const gone = over.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
   const left = waiting.filter(
     ({ requester, askedMono }) => monoMs - askedMono < WAITING_MS && !gone.includes(requester)
   )
   if (left.length < waiting.length || over.length > 0)
-    updateQueue(turn, { waiting: left, reservations: reservations.filter((each) => !over.includes(each)) })
+    updateQueue(transition, { waiting: left, reservations: reservations.filter((each) => !over.includes(each)) })
 }
 
 export function isSameJob(a: Pick<Attempt, 'requester' | 'job'>, b: Pick<Attempt, 'requester' | 'job'>): boolean {
@@ -92,6 +96,6 @@ function withoutMostFrequent(waiting: readonly Waiting[]): Waiting[] {
 }
 
 /** The number of distinct requesters in the queue. */
-export function countWaiting(turn: Turn): number {
-  return new Set<PeerId>(queueOf(turn).waiting.map(({ requester }) => requester)).size
+export function countWaiting(transition: Transition): number {
+  return new Set<PeerId>(queueOf(transition).waiting.map(({ requester }) => requester)).size
 }

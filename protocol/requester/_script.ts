@@ -123,7 +123,7 @@ export class Script {
     return this.input({ type: 'report', report })
   }
 
-  /** Moves the clock and fires timers in order. `effects` are then those of all these turns. */
+  /** Moves the clock and fires timers in order. `effects` are then those of all these transitions. */
   pass(ms: number): this {
     const end = this.monoMs + ms
     const effects: Effect[] = []

@@ -13,7 +13,7 @@ import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
 import { outcomeOf } from '../messages/make.ts'
 import { dropPackages, relax, relaxUnsolved } from './relax.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { payingNeeds } from './payment/allowance.ts'
 import { leaveQueues } from './queues.ts'
 import { withUnpaidReason } from './outcome.ts'
@@ -46,19 +46,19 @@ export interface Failure {
 
 /** Writes the job's only terminal record. `result` is the accepted result, at most one in a job's life. */
 export function endJob(
-  turn: Turn,
+  transition: Transition,
   id: JobId,
   ended: Outcome,
   more: { funnel?: Funnel; result?: Result; missing?: Output[]; awaitsFiles?: boolean } = {}
 ): void {
-  const job = turn.job(id)
-  const outcome = withGiveUpReason(turn, job, withUnpaidReason(job, ended))
+  const job = transition.job(id)
+  const outcome = withGiveUpReason(transition, job, withUnpaidReason(job, ended))
   const funnel = more.funnel ?? job.funnel
-  const accepted = more.result === undefined ? '' : resultDigest(turn, more.result)
+  const accepted = more.result === undefined ? '' : resultDigest(transition, more.result)
   const missing = more.missing ?? []
-  for (const pool of turn.live(id).demanded?.pools ?? []) turn.send(pool, demandOf(turn, job, 0))
-  leaveQueues(turn, job)
-  turn.record({
+  for (const pool of transition.live(id).demanded?.pools ?? []) transition.send(pool, demandOf(transition, job, 0))
+  leaveQueues(transition, job)
+  transition.record({
     type: 'requester/ended',
     job: id,
     attempt: job.attempt,
@@ -67,27 +67,33 @@ export function endJob(
     missing,
     ...(more.awaitsFiles === true ? { awaitsFiles: true } : {}),
     funnel,
-    at: turn.at.wallMs
+    at: transition.at.wallMs
   })
-  if (more.result !== undefined) turn.emit(job, 'job:result', { digest: accepted, missing: missing.length })
-  turn.emit(job, 'job:ended', { ...outcomeFields(outcome), dryRun: job.spec.dryRun, attempts: job.attempt, funnel })
+  if (more.result !== undefined) transition.emit(job, 'job:result', { digest: accepted, missing: missing.length })
+  transition.emit(job, 'job:ended', {
+    ...outcomeFields(outcome),
+    dryRun: job.spec.dryRun,
+    attempts: job.attempt,
+    funnel
+  })
 }
 
 /** The attempt is over. Another one follows after a pause, unless the job was stopped or has failed too often. */
-export function retryAttempt(turn: Turn, id: JobId, retry: Retry): void {
-  const job = turn.job(id)
-  if (job.stopAsked) return endJob(turn, id, outcomeOf(EndCause.stopped, stoppedDetail(job)), { funnel: retry.funnel })
+export function retryAttempt(transition: Transition, id: JobId, retry: Retry): void {
+  const job = transition.job(id)
+  if (job.stopAsked)
+    return endJob(transition, id, outcomeOf(EndCause.stopped, stoppedDetail(job)), { funnel: retry.funnel })
   const failures = (retry.restart === true ? 0 : job.failures) + (retry.counted ? 1 : 0)
-  const waitMs = retry.waitMs ?? backoffMs(failures, turn.at.rng)
+  const waitMs = retry.waitMs ?? backoffMs(failures, transition.at.rng)
   const { failure, counted, funnel } = retry
   if (failure !== undefined) {
     // If two members could not connect, the detail already names them.
     const failedName = failure.apart ? '' : nameOf(job, failure.peer)
     const anew = retry.restart === true ? { restart: true } : {}
-    turn.emit(job, 'job:attempt-failed', { ...outcomeFields(failure), failedName, counted, waitMs, ...anew })
+    transition.emit(job, 'job:attempt-failed', { ...outcomeFields(failure), failedName, counted, waitMs, ...anew })
   }
   const excluded = retry.excluded ?? job.excluded
-  turn.record({
+  transition.record({
     type: 'requester/failed',
     job: id,
     attempt: job.attempt,
@@ -100,11 +106,11 @@ export function retryAttempt(turn: Turn, id: JobId, retry: Retry): void {
     funnel,
     ...(retry.busy === undefined ? {} : { busy: retry.busy })
   })
-  if (failure?.cause === EndCause.environmentFailed && dropPackages(turn, id, failure.detail)) return
-  if (relaxUnsolved(turn, id, failure?.detail ?? '') || failures < MAX_FAILED_ATTEMPTS) return
-  const last = turn.job(id).lastFailure ?? outcomeOf(EndCause.noProvider, '')
-  if (relax(turn, id, last.detail, funnel)) return
-  endJob(turn, id, {
+  if (failure?.cause === EndCause.environmentFailed && dropPackages(transition, id, failure.detail)) return
+  if (relaxUnsolved(transition, id, failure?.detail ?? '') || failures < MAX_FAILED_ATTEMPTS) return
+  const last = transition.job(id).lastFailure ?? outcomeOf(EndCause.noProvider, '')
+  if (relax(transition, id, last.detail, funnel)) return
+  endJob(transition, id, {
     ...last,
     ...lossOf(job),
     detail: `${failuresText(job, failures)}, the last: ${last.detail}`
@@ -131,33 +137,33 @@ function stoppedDetail(job: Job): string {
  * Gives up an attempt and sends Release to everybody in it. If it was committed and may still start, the lead must
  * answer first (README section 5).
  */
-export function failAttempt(turn: Turn, id: JobId, failure: Failure): void {
-  const job = turn.job(id)
-  release(turn, job, participants(job), job.stopAsked ? EndCause.stopped : EndCause.released)
+export function failAttempt(transition: Transition, id: JobId, failure: Failure): void {
+  const job = transition.job(id)
+  release(transition, job, participants(job), job.stopAsked ? EndCause.stopped : EndCause.released)
   const excluded = exclude(job, failure)
   const { outcome, counted } = failure
   const committed = job.state === JobState.committing || job.state === JobState.forming
   if (!committed || failure.settled)
-    return retryAttempt(turn, id, { failure: outcome, counted, excluded, funnel: job.funnel })
-  turn.record({ type: 'requester/withdrawn', job: id, attempt: job.attempt, failure: outcome, counted, excluded })
-  turn.emit(job, 'job:withdrawing', outcomeFields(outcome))
-  turn.scheduleRepeat(id)
+    return retryAttempt(transition, id, { failure: outcome, counted, excluded, funnel: job.funnel })
+  transition.record({ type: 'requester/withdrawn', job: id, attempt: job.attempt, failure: outcome, counted, excluded })
+  transition.emit(job, 'job:withdrawing', outcomeFields(outcome))
+  transition.scheduleRepeat(id)
 }
 
 /** Retransmits Release to the lead of an abandoned attempt. */
-export function repeatWithdrawal(turn: Turn, job: Job): void {
+export function repeatWithdrawal(transition: Transition, job: Job): void {
   const gang = gangOf(job)
-  if (gang !== undefined) release(turn, job, [gang.driver], job.stopAsked ? EndCause.stopped : EndCause.released)
-  turn.scheduleRepeat(job.job)
+  if (gang !== undefined) release(transition, job, [gang.driver], job.stopAsked ? EndCause.stopped : EndCause.released)
+  transition.scheduleRepeat(job.job)
 }
 
-export function release(turn: Turn, { job, attempt }: OfAttempt, peers: PeerId[], cause: EndCause): void {
-  for (const peer of peers) turn.send(peer, { type: 'release', job, attempt, cause })
+export function release(transition: Transition, { job, attempt }: OfAttempt, peers: PeerId[], cause: EndCause): void {
+  for (const peer of peers) transition.send(peer, { type: 'release', job, attempt, cause })
 }
 
-export function demandOf(turn: Turn, of: Job, providers: number): PoolDemand {
+export function demandOf(transition: Transition, of: Job, providers: number): PoolDemand {
   const { job, attempt, trace } = of
-  return { type: 'poolDemand', job, attempt, trace, needs: payingNeeds(turn, of), providers, expiring: [] }
+  return { type: 'poolDemand', job, attempt, trace, needs: payingNeeds(transition, of), providers, expiring: [] }
 }
 
 /** All peers that got an Award in this attempt, and its members. */
@@ -190,7 +196,7 @@ function exclude(job: Job, { soft, hard }: Failure): Record<PeerId, Exclusion> {
   return excluded
 }
 
-function resultDigest(turn: Turn, result: Result): Digest {
+function resultDigest(transition: Transition, result: Result): Digest {
   const parts = [result.log.sha256, ...result.outputs.map((output) => `${output.peer} ${output.blob.sha256}`).sort()]
-  return toString(turn.context.hash(fromString(parts.join('\n'))), 'hex')
+  return toString(transition.context.hash(fromString(parts.join('\n'))), 'hex')
 }

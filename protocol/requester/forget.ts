@@ -8,7 +8,7 @@ import { endKey, gangOf, type Job } from './job.ts'
 import { JobState } from './job-states.ts'
 import type { RequesterRecord } from './records.ts'
 import type { RequesterState } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 /**
  * Whether a job has ended, all leases of all its attempts have too, and the receipts are signed or disputed. While a
@@ -43,7 +43,7 @@ export function forgottenRecord({ job, attempt }: Job): RequesterRecord {
 }
 
 /** Removes a settled job after the node has saved it to its history. */
-export function forgetJob(turn: Turn, id: JobId): void {
-  const job = turn.state.jobs[id]
-  if (job !== undefined && isSettled(job)) turn.record(forgottenRecord(job))
+export function forgetJob(transition: Transition, id: JobId): void {
+  const job = transition.state.jobs[id]
+  if (job !== undefined && isSettled(job)) transition.record(forgottenRecord(job))
 }

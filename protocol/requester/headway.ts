@@ -4,7 +4,7 @@ import { gangOf, type Headway, type Job } from './job.ts'
 import { restartsOf } from './losses.ts'
 import { elapsedMs } from './phases.ts'
 import type { Judged } from './records.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 /** Without checkpoints or reports, running this much longer than any earlier attempt counts as progress. */
 const LONGER_BY_MS = 60_000
@@ -20,11 +20,11 @@ const LOSSES: ReadonlySet<EndCause> = new Set([
 ])
 
 /** The known progress of the current attempt. */
-export function headwayOf(turn: Turn, job: Job): Headway {
+export function headwayOf(transition: Transition, job: Job): Headway {
   const { stored = 0, step = 0 } = gangOf(job)?.headway ?? {}
-  const report = turn.state.progress[job.job]
+  const report = transition.state.progress[job.job]
   return {
-    stored: Math.max(stored, turn.live(job.job).stored ?? 0),
+    stored: Math.max(stored, transition.live(job.job).stored ?? 0),
     step: Math.max(step, report?.attempt === job.attempt ? report.step : 0)
   }
 }
@@ -33,13 +33,13 @@ export function headwayOf(turn: Turn, job: Job): Headway {
  * Decides whether another attempt may follow, and which progress to record. `judged` is empty unless a restartable
  * attempt was lost.
  */
-export function judgeLoss(turn: Turn, job: Job, { cause }: Outcome): { again: boolean; judged: Judged } {
+export function judgeLoss(transition: Transition, job: Job, { cause }: Outcome): { again: boolean; judged: Judged } {
   const mayLose = gangOf(job)?.startedAt !== undefined && job.spec.needs.minNodes >= 1 && !job.stopAsked
   if (!LOSSES.has(cause)) return { again: false, judged: {} }
   if (job.again === true) return { again: true, judged: {} }
   if (!mayLose) return { again: false, judged: {} }
-  const ranMs = elapsedMs(turn.state, job.job, turn.at.monoMs)
-  const now = { ...headwayOf(turn, job), ranMs }
+  const ranMs = elapsedMs(transition.state, job.job, transition.at.monoMs)
+  const now = { ...headwayOf(transition, job), ranMs }
   const { stored, step, ranMs: longestMs = 0 } = job.headway ?? { stored: 0, step: 0 }
   const isFurther = now.stored > stored || now.step > step || ranMs >= longestMs + LONGER_BY_MS
   const fruitless = restartsOf(job) === 0 || isFurther ? 0 : fruitlessOf(job) + 1
@@ -48,13 +48,13 @@ export function judgeLoss(turn: Turn, job: Job, { cause }: Outcome): { again: bo
     step: Math.max(step, now.step),
     ranMs: Math.max(longestMs, ranMs)
   }
-  return { again: fruitless < restartLimit(turn, job), judged: { headway, fruitless } }
+  return { again: fruitless < restartLimit(transition, job), judged: { headway, fruitless } }
 }
 
 /** Appends to the outcome why the job is not restarted. */
-export function withGiveUpReason(turn: Turn, job: Job, outcome: Outcome): Outcome {
+export function withGiveUpReason(transition: Transition, job: Job, outcome: Outcome): Outcome {
   const isGivenUp = LOSSES.has(outcome.cause) && !job.stopAsked && job.again !== true
-  const most = restartLimit(turn, job)
+  const most = restartLimit(transition, job)
   if (!isGivenUp || job.fruitless === undefined || job.fruitless < most) return outcome
   const why =
     most === 0
@@ -69,6 +69,6 @@ function fruitlessOf(job: Job): number {
 }
 
 /** The limit on consecutive restarts without progress. 0 disables restarts. */
-export function restartLimit({ context }: Turn, { spec }: Job): number {
+export function restartLimit({ context }: Transition, { spec }: Job): number {
   return spec.maxRestarts ?? context.maxRestarts
 }

@@ -9,7 +9,7 @@ import type { GangMember, Job } from './job.ts'
 import { fitted, offerOf } from './job-offer.ts'
 import { JobState } from './job-states.ts'
 import type { Introducing } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 /** Each round asks `ASKED` of the `CHOSEN_FROM` peers that owe this requester the most. */
 const ASKED = 3
@@ -22,45 +22,46 @@ const MAX_NAMED = 4
  * stranger's. `busy` is sorted by earliest availability. An allowance at some providers is no reason to stop, because
  * priority at more of them shortens the wait.
  */
-export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[]): void {
-  const { reputation, at } = turn
+export function seekIntroductions(transition: Transition, job: Job, busy: readonly PeerId[]): void {
+  const { reputation, at } = transition
   if (job.spec.needs.nodes > 1) return
-  const given = (turn.live(job.job).introducing?.given ?? []).filter(({ body }) => body.expiresAt > at.wallMs)
-  for (const introduction of given) show(turn, job, introduction)
+  const given = (transition.live(job.job).introducing?.given ?? []).filter(({ body }) => body.expiresAt > at.wallMs)
+  for (const introduction of given) show(transition, job, introduction)
   const neededMs = expectedWorthMs(job.spec.needs)
   const allowance = (peer: PeerId): number => allowanceAt(reputation, peer, at.wallMs)
   const lacking = busy.filter((peer) => allowance(peer) < neededMs && !given.some(({ body }) => body.at === peer))
   if (lacking.length === 0) return
   const debtors = Object.keys(reputation.accounts)
-    .filter((peer) => allowance(peer) >= neededMs && turn.allows(job, peer))
+    .filter((peer) => allowance(peer) >= neededMs && transition.allows(job, peer))
     .toSorted((a, b) => allowance(b) - allowance(a))
     .slice(0, CHOSEN_FROM)
   if (debtors.length === 0) return
   const named = lacking.slice(0, MAX_NAMED)
-  turn.updateLive(job.job, { introducing: { at: [...given.map(({ body }) => body.at), ...named], given } })
-  const first = turn.at.rng.below(debtors.length)
+  transition.updateLive(job.job, { introducing: { at: [...given.map(({ body }) => body.at), ...named], given } })
+  const first = transition.at.rng.below(debtors.length)
   const asked = [...debtors.slice(first), ...debtors.slice(0, first)].slice(0, ASKED)
   // Rotate the list, so that the peers do not all pick the same provider.
   for (const [step, peer] of asked.entries()) {
     const from = step % named.length
     const introduceAt = [...named.slice(from), ...named.slice(0, from)]
-    turn.send(peer, fitted({ ...offerOf(turn, job), addrs: [], introduceAt }))
+    transition.send(peer, fitted({ ...offerOf(transition, job), addrs: [], introduceAt }))
   }
 }
 
 /** Stores a requested introduction, and presents it to the provider. */
-export function onIntroduction(turn: Turn, message: MessageOf<'introduction'>): void {
+export function onIntroduction(transition: Transition, message: MessageOf<'introduction'>): void {
   const { body } = message
-  const job = turn.state.jobs[body.job]
+  const job = transition.state.jobs[body.job]
   if (job === undefined || (job.state !== JobState.waiting && job.state !== JobState.offered)) return
-  const { at = [], given = [] } = turn.live(job.job).introducing ?? {}
-  if (body.to !== turn.context.self || !at.includes(body.at) || given.some((one) => one.body.at === body.at)) return
-  turn.updateLive(job.job, { introducing: { at, given: [...given, message] } })
-  show(turn, job, message)
+  const { at = [], given = [] } = transition.live(job.job).introducing ?? {}
+  if (body.to !== transition.context.self || !at.includes(body.at) || given.some((one) => one.body.at === body.at))
+    return
+  transition.updateLive(job.job, { introducing: { at, given: [...given, message] } })
+  show(transition, job, message)
 }
 
-function show(turn: Turn, { job, attempt }: Job, introduction: Signed<Introduction>): void {
-  turn.send(introduction.body.at, { type: 'introductionShown', job, attempt, introduction })
+function show(transition: Transition, { job, attempt }: Job, introduction: Signed<Introduction>): void {
+  transition.send(introduction.body.at, { type: 'introductionShown', job, attempt, introduction })
 }
 
 /**

@@ -2,7 +2,7 @@
 import { maxBytesOf, sealedBytesOf } from '../messages/codec.ts'
 import type { JobOffer } from '../messages/messages.ts'
 import type { Job } from './job.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { mayWait } from './waiting.ts'
 import { payingNeeds } from './payment/allowance.ts'
 import { lacksPrices } from './payment/prices.ts'
@@ -17,15 +17,16 @@ const OFFER_NAME_BYTES = 64
 const ONE_IN_BYTES = 6
 
 /** The offer of the current attempt, as one provider gets it. */
-export function offerOf(turn: Turn, job: Job): JobOffer {
+export function offerOf(transition: Transition, job: Job): JobOffer {
   const { name } = job.spec
-  const needs = payingNeeds(turn, job)
-  const addrs = firstFitting(turn.state.addrs, OFFER_ADDRS_CHARS)
+  const needs = payingNeeds(transition, job)
+  const addrs = firstFitting(transition.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
   const asks = lacksPrices(job) && { asksPrice: true }
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...asks } as const
   // Offers are public, so the job's name is revealed only in Awards.
-  if (turn.context.edition === 2) return fitted({ ...offer, name: '', ...(mayWait(turn, job) ? { waits: true } : {}) })
+  if (transition.context.edition === 2)
+    return fitted({ ...offer, name: '', ...(mayWait(transition, job) ? { waits: true } : {}) })
   const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))
   return fitted({ ...offer, name: name.slice(0, chars) })
 }

@@ -5,7 +5,7 @@ import type { PeerId, ProgramReport } from '../messages/messages.ts'
 import { type Gang, gangOf, type Job } from './job.ts'
 import { elapsedMs } from './phases.ts'
 import type { MemberPace } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { isOriginal } from '../messages/roster.ts'
 
 /** Reserved metrics: this rank's compute time for its last step in seconds, and the total number of steps. */
@@ -24,22 +24,28 @@ interface Sample {
 }
 
 /** Remembers what a report says about the speed of its member. */
-export function notePace(turn: Turn, job: Job, peer: PeerId, { step, metrics }: ProgramReport): void {
+export function notePace(transition: Transition, job: Job, peer: PeerId, { step, metrics }: ProgramReport): void {
   const { [COMPUTE_METRIC]: seconds = 0, [STEPS_METRIC]: steps = 0 } = metrics
-  addSample(turn, job, 'paces', peer, { step, computeMs: seconds * 1_000, steps })
+  addSample(transition, job, 'paces', peer, { step, computeMs: seconds * 1_000, steps })
 }
 
 /** Nodes repeat their measurement until another step has finished. */
-export function noteMeasuredPace(turn: Turn, job: Job, peer: PeerId, sample: Sample): void {
-  if (sample.step !== turn.live(job.job).measuredPaces[peer]?.last.step)
-    addSample(turn, job, 'measuredPaces', peer, sample)
+export function noteMeasuredPace(transition: Transition, job: Job, peer: PeerId, sample: Sample): void {
+  if (sample.step !== transition.live(job.job).measuredPaces[peer]?.last.step)
+    addSample(transition, job, 'measuredPaces', peer, sample)
 }
 
-function addSample(turn: Turn, job: Job, source: 'paces' | 'measuredPaces', peer: PeerId, sample: Sample): void {
+function addSample(
+  transition: Transition,
+  job: Job,
+  source: 'paces' | 'measuredPaces',
+  peer: PeerId,
+  sample: Sample
+): void {
   const { step, computeMs, steps = 0 } = sample
   if (!(computeMs > 0 && computeMs < Infinity) || (gangOf(job)?.members.length ?? 0) < 2) return
-  const before = turn.live(job.job)[source][peer]
-  const now = { step, elapsedMs: elapsedMs(turn.state, job.job, turn.at.monoMs) }
+  const before = transition.live(job.job)[source][peer]
+  const now = { step, elapsedMs: elapsedMs(transition.state, job.job, transition.at.monoMs) }
   const recentMs = [...(before?.recentMs ?? []), computeMs].slice(-REPORTS)
   const pace: MemberPace = {
     recentMs,
@@ -48,23 +54,28 @@ function addSample(turn: Turn, job: Job, source: 'paces' | 'measuredPaces', peer
     last: now,
     steps: steps > step && steps < Infinity ? steps : 0
   }
-  turn.note(job.job, source, peer, pace)
+  transition.note(job.job, source, peer, pace)
 }
 
 /**
  * Undefined until every remaining member has enough samples. The program's own reports are preferred to the nodes'
  * measurements if they cover all members.
  */
-export function gangPace(turn: Turn, job: Job, gang: Gang): GangPace | undefined {
-  const { paces, measuredPaces } = turn.live(job.job)
+export function gangPace(transition: Transition, job: Job, gang: Gang): GangPace | undefined {
+  const { paces, measuredPaces } = transition.live(job.job)
   if (gang.members.filter(isOriginal).every(({ peer }) => peer in paces || gang.lost?.[peer] !== undefined))
-    return paceFrom(turn, job, gang, paces)
-  const pace = paceFrom(turn, job, gang, measuredPaces)
+    return paceFrom(transition, job, gang, paces)
+  const pace = paceFrom(transition, job, gang, measuredPaces)
   const [slowestMs = 0, nextMs = 0] = Object.values(pace?.computeMs ?? {}).sort((a, b) => b - a)
   return slowestMs >= MEASURED_SLOWDOWN * nextMs ? pace : undefined
 }
 
-function paceFrom(turn: Turn, job: Job, gang: Gang, paces: Readonly<Record<PeerId, MemberPace>>): GangPace | undefined {
+function paceFrom(
+  transition: Transition,
+  job: Job,
+  gang: Gang,
+  paces: Readonly<Record<PeerId, MemberPace>>
+): GangPace | undefined {
   const computeMs: Record<PeerId, number> = {}
   let slowest: MemberPace | undefined
   // A replacement follows the rounds at its own pace.
@@ -78,9 +89,9 @@ function paceFrom(turn: Turn, job: Job, gang: Gang, paces: Readonly<Record<PeerI
   if (slowest === undefined || slowest.last.step <= slowest.first.step) return undefined
   const { first, last, steps } = slowest
   const stepMs = (last.elapsedMs - first.elapsedMs) / (last.step - first.step)
-  const leftMs = steps > 0 ? (steps - last.step) * stepMs : expectedLeftMs(turn, job)
+  const leftMs = steps > 0 ? (steps - last.step) * stepMs : expectedLeftMs(transition, job)
   const startMs = (gang.startedAt ?? gang.committedAt) - gang.committedAt
-  const termLeftMs = gang.terms.termMs - elapsedMs(turn.state, job.job, turn.at.monoMs)
+  const termLeftMs = gang.terms.termMs - elapsedMs(transition.state, job.job, transition.at.monoMs)
   // After a restart of this node, the first report that it knows is not the program's first one.
   const loadMs = Math.min(first.elapsedMs, gang.firstStepMs ?? Infinity)
   const restartMs = (gang.terms.graceMs ?? GRACE_MS) + startMs + loadMs
@@ -91,7 +102,7 @@ function paceFrom(turn: Turn, job: Job, gang: Gang, paces: Readonly<Record<PeerI
  * Estimates the remaining time from the declared duration. For an overdue program the estimate is the overrun so far,
  * and with no declared duration it is the time already run.
  */
-function expectedLeftMs(turn: Turn, { gangs, spec }: Job): number {
+function expectedLeftMs(transition: Transition, { gangs, spec }: Job): number {
   const startedAt = Math.min(...Object.values(gangs).map((gang) => gang.startedAt ?? Infinity))
-  return Math.abs(spec.needs.durationMs - Math.max(0, turn.at.wallMs - startedAt))
+  return Math.abs(spec.needs.durationMs - Math.max(0, transition.at.wallMs - startedAt))
 }

@@ -5,7 +5,7 @@ import { LEAVES_QUEUE_FIELD, type PeerId, type Refusal, RefusalCode, type Signed
 import { type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
 import type { JobQueue } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 /** Bounds the events that providers can cause between two offers. */
 const MAX_MOVES = 64
@@ -33,25 +33,26 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
 }
 
 /** Notes who has queued the job. If this repeats a Refusal while the job waits, its place has changed. */
-export function onQueued(turn: Turn, job: Job, { from, body }: Signed<Refusal>): void {
+export function onQueued(transition: Transition, job: Job, { from, body }: Signed<Refusal>): void {
   if (body.queue === undefined) return
   if (!PLACING.includes(job.state) && body.attempt <= job.attempt) {
     // The Refusal came after the job had left the queues that it knew of.
-    if (job.state === JobState.ended || memberOf(job.gangs[job.attempt], from) === undefined) leave(turn, job, from)
+    if (job.state === JobState.ended || memberOf(job.gangs[job.attempt], from) === undefined)
+      leave(transition, job, from)
     return
   }
-  const { queuedAt = [], waits, refused, awaited = [], moves = 0 } = turn.live(job.job)
+  const { queuedAt = [], waits, refused, awaited = [], moves = 0 } = transition.live(job.job)
   if (!queuedAt.includes(from) && queuedAt.length < MAX_QUEUES)
-    turn.updateLive(job.job, { queuedAt: [...queuedAt, from] })
+    transition.updateLive(job.job, { queuedAt: [...queuedAt, from] })
   if (body.attempt !== job.attempt) return
   const before = refused[from]
   if (job.state !== JobState.waiting || waits === undefined || before === undefined || !awaited.includes(from)) return
-  turn.note(job.job, 'refused', from, { ...before, queue: body.queue })
-  const busy = Object.entries(turn.live(job.job).refused).filter(([peer]) => awaited.includes(peer))
+  transition.note(job.job, 'refused', from, { ...before, queue: body.queue })
+  const busy = Object.entries(transition.live(job.job).refused).filter(([peer]) => awaited.includes(peer))
   const queue = bestQueue(job, busy)
   if (queue === undefined || moves >= MAX_MOVES || isSameQueue(queue, waits.queue)) return
-  turn.updateLive(job.job, { waits: { ...waits, queue }, moves: moves + 1 })
-  turn.emit(job, 'job:queue-moved', { ...waits, queue })
+  transition.updateLive(job.job, { waits: { ...waits, queue }, moves: moves + 1 })
+  transition.emit(job, 'job:queue-moved', { ...waits, queue })
 }
 
 function isSameQueue(a: JobQueue, b: JobQueue | undefined): boolean {
@@ -59,14 +60,14 @@ function isSameQueue(a: JobQueue, b: JobQueue | undefined): boolean {
 }
 
 /** Tells providers that the job waits no more, so that they stop counting it. Those in `except` know already. */
-export function leaveQueues(turn: Turn, job: Job, except: readonly PeerId[] = []): void {
-  const { queuedAt } = turn.live(job.job)
+export function leaveQueues(transition: Transition, job: Job, except: readonly PeerId[] = []): void {
+  const { queuedAt } = transition.live(job.job)
   if (queuedAt === undefined) return
-  for (const peer of queuedAt) if (!except.includes(peer)) leave(turn, job, peer)
-  turn.updateLive(job.job, { queuedAt: undefined })
+  for (const peer of queuedAt) if (!except.includes(peer)) leave(transition, job, peer)
+  transition.updateLive(job.job, { queuedAt: undefined })
 }
 
-function leave(turn: Turn, job: Job, peer: PeerId): void {
-  if (turn.allows(job, peer))
-    turn.send(peer, refusal('free', job, { code: RefusalCode.superseded, field: LEAVES_QUEUE_FIELD }))
+function leave(transition: Transition, job: Job, peer: PeerId): void {
+  if (transition.allows(job, peer))
+    transition.send(peer, refusal('free', job, { code: RefusalCode.superseded, field: LEAVES_QUEUE_FIELD }))
 }

@@ -8,7 +8,7 @@ import { EndCause, type JobId, RefusalCode } from '../messages/messages.ts'
 import { type Job, keepsPackages } from './job.ts'
 import { lastStarted } from './losses.ts'
 import { hasOptionalPackages } from './outcome.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 import { asUnsplit } from './split.ts'
 
 /**
@@ -16,40 +16,40 @@ import { asUnsplit } from './split.ts'
  * @param why the reason shown to the user
  * @returns whether it switched, in which case the caller starts another attempt
  */
-export function relax(turn: Turn, id: JobId, why: string, funnel?: Job['funnel']): boolean {
-  const job = asUnsplit(turn.job(id))
+export function relax(transition: Transition, id: JobId, why: string, funnel?: Job['funnel']): boolean {
+  const job = asUnsplit(transition.job(id))
   const [next] = job.spec.otherwise ?? []
   if (job.stopAsked || lastStarted(job) > 0 || next === undefined) return false
   if (needsConda(job.spec.needs)) {
     const isLast = !needsConda(next.needs)
-    turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
+    transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
     // A conda environment includes its own Python, so a change of the provider's version is not worth reporting.
-    if (isLast) turn.emit(job, 'job:relaxed', { why, packages: true, conda: false })
+    if (isLast) transition.emit(job, 'job:relaxed', { why, packages: true, conda: false })
     return true
   }
-  if (!keepsPackages(job, next)) return blamesPackages(job, next, funnel) && dropPackages(turn, id, why)
-  turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
+  if (!keepsPackages(job, next)) return blamesPackages(job, next, funnel) && dropPackages(transition, id, why)
+  transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
   // The comparison of the installed packages reports another Ray.
   const losesRay = needsOtherRay(job.spec.needs) && !needsOtherRay(next.needs)
-  if (!losesRay) turn.emit(job, 'job:relaxed', { why, packages: true })
+  if (!losesRay) transition.emit(job, 'job:relaxed', { why, packages: true })
   return true
 }
 
 /** Goes straight to the job's wheels if `why` says that its conda environment has no solution. */
-export function relaxUnsolved(turn: Turn, id: JobId, why: string): boolean {
-  const wheelsAt = turn.job(id).spec.otherwise?.findIndex(({ needs }) => !needsConda(needs)) ?? -1
-  if (!why.includes(CONDA_UNSOLVED) || !needsConda(turn.job(id).spec.needs) || wheelsAt < 0) return false
-  for (let step = 0; step <= wheelsAt; step++) if (!relax(turn, id, why)) return false
+export function relaxUnsolved(transition: Transition, id: JobId, why: string): boolean {
+  const wheelsAt = transition.job(id).spec.otherwise?.findIndex(({ needs }) => !needsConda(needs)) ?? -1
+  if (!why.includes(CONDA_UNSOLVED) || !needsConda(transition.job(id).spec.needs) || wheelsAt < 0) return false
+  for (let step = 0; step <= wheelsAt; step++) if (!relax(transition, id, why)) return false
   return true
 }
 
 /** Goes straight to the job's fallback without packages. Returns whether it has one. */
-export function dropPackages(turn: Turn, id: JobId, why: string): boolean {
-  const job = turn.job(id)
+export function dropPackages(transition: Transition, id: JobId, why: string): boolean {
+  const job = transition.job(id)
   if (lastStarted(job) > 0 || !hasOptionalPackages(job.spec)) return false
-  while (turn.job(id).spec.withoutPackages !== true)
-    turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt, lostPackages: why })
-  turn.emit(job, 'job:relaxed', { why, packages: false })
+  while (transition.job(id).spec.withoutPackages !== true)
+    transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt, lostPackages: why })
+  transition.emit(job, 'job:relaxed', { why, packages: false })
   return true
 }
 

@@ -54,7 +54,7 @@ import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
 import { onOthers, onQuickerBid, onStepsMeasured } from './running/slow-member.ts'
 import { repeatStop, stopJob } from './running/stop.ts'
-import { Turn } from './turn.ts'
+import { Transition } from './transition.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
 import { onScalars } from './running/scalars.ts'
 import { onSyncStatus } from './running/sync.ts'
@@ -75,51 +75,51 @@ export function createRequester(options: RequesterOptions) {
       at: Moment,
       reputation = emptyLedger()
     ): Decision<RequesterState, RequesterRecord> {
-      const turn = new Turn(state, at, context, reputation)
-      handle(turn, input)
-      return turn
+      const transition = new Transition(state, at, context, reputation)
+      handle(transition, input)
+      return transition
     }
   }
 }
 
-function handle(turn: Turn, input: Input): void {
+function handle(transition: Transition, input: Input): void {
   switch (input.type) {
     case 'message':
-      return onMessage(turn, input.message)
+      return onMessage(transition, input.message)
     case 'timer':
-      return onTimer(turn, input.key)
+      return onTimer(transition, input.key)
     case 'command':
-      return onCommand(turn, input.command)
+      return onCommand(transition, input.command)
     case 'report':
-      return routeReport(turn, input.report)
+      return routeReport(transition, input.report)
     case 'restarted':
-      return restartJobs(turn)
+      return restartJobs(transition)
     case 'peerDown':
       return undefined
   }
 }
 
-function onCommand(turn: Turn, command: Command): void {
+function onCommand(transition: Transition, command: Command): void {
   switch (command.type) {
     case 'submitJob':
-      return submitJob(turn, command)
+      return submitJob(transition, command)
     case 'deferJob':
-      return deferJob(turn, command)
+      return deferJob(transition, command)
     case 'offerDeferred':
-      return offerDeferred(turn, command)
+      return offerDeferred(transition, command)
     case 'refuseDeferred':
-      return refuseDeferred(turn, command.job, command.detail)
+      return refuseDeferred(transition, command.job, command.detail)
     case 'confirmPlan':
-      return onConfirm(turn, command.job, command.accept)
+      return onConfirm(transition, command.job, command.accept)
     case 'stopJob':
-      return stopJob(turn, command.job)
+      return stopJob(transition, command.job)
     case 'replaceMember':
-      return replaceMember(turn, command.job, command.peer, command.now)
+      return replaceMember(transition, command.job, command.peer, command.now)
     case 'forgetJob':
-      return forgetJob(turn, command.job)
+      return forgetJob(transition, command.job)
     case 'setProvider': {
       const { addrs, offering } = command.settings
-      return turn.record({ type: 'requester/viewChanged', volatile: true, change: { addrs, offering } })
+      return transition.record({ type: 'requester/viewChanged', volatile: true, change: { addrs, offering } })
     }
     case 'eraseJob':
     case 'endLeases':
@@ -128,96 +128,99 @@ function onCommand(turn: Turn, command: Command): void {
 }
 
 /** Message handlers. A requester ignores all other types. */
-const ON_MESSAGE: { readonly [T in MessageType]?: (turn: Turn, message: MessageOf<T>) => void } = Object.freeze({
-  bid(turn: Turn, message: MessageOf<'bid'>) {
-    onRecruitBid(turn, message)
-    onQuickerBid(turn, message)
-    onBid(turn, message)
-  },
-  free: onFree,
-  poolStatus: onPoolStatus,
-  introduction: onIntroduction,
-  leaseGrant(turn: Turn, message: MessageOf<'leaseGrant'>) {
-    onRecruitGrant(turn, message)
-    onGrant(turn, message)
-  },
-  lease: onLease,
-  refusal: onRefusal,
-  started: onStarted,
-  heartbeat: onHeartbeat,
-  progress: onProgress,
-  scalars: onScalars,
-  members: onMembers,
-  syncStatus: onSyncStatus,
-  renewAsk: onRenewAsk,
-  withdrawn: onLeadAnswer,
-  finish: finishing.onFinish,
-  leaseEnd: onLeaseEnd,
-  result: finishing.onResult
-})
+const ON_MESSAGE: { readonly [T in MessageType]?: (transition: Transition, message: MessageOf<T>) => void } =
+  Object.freeze({
+    bid(transition: Transition, message: MessageOf<'bid'>) {
+      onRecruitBid(transition, message)
+      onQuickerBid(transition, message)
+      onBid(transition, message)
+    },
+    free: onFree,
+    poolStatus: onPoolStatus,
+    introduction: onIntroduction,
+    leaseGrant(transition: Transition, message: MessageOf<'leaseGrant'>) {
+      onRecruitGrant(transition, message)
+      onGrant(transition, message)
+    },
+    lease: onLease,
+    refusal: onRefusal,
+    started: onStarted,
+    heartbeat: onHeartbeat,
+    progress: onProgress,
+    scalars: onScalars,
+    members: onMembers,
+    syncStatus: onSyncStatus,
+    renewAsk: onRenewAsk,
+    withdrawn: onLeadAnswer,
+    finish: finishing.onFinish,
+    leaseEnd: onLeaseEnd,
+    result: finishing.onResult
+  })
 
-function onMessage(turn: Turn, message: Signed<Message>): void {
-  const handle = ON_MESSAGE[message.body.type] as ((turn: Turn, message: Signed<Message>) => void) | undefined
-  noteIfBack(turn, message)
-  handle?.(turn, message)
+function onMessage(transition: Transition, message: Signed<Message>): void {
+  const handle = ON_MESSAGE[message.body.type] as
+    | ((transition: Transition, message: Signed<Message>) => void)
+    | undefined
+  noteIfBack(transition, message)
+  handle?.(transition, message)
 }
 
 /** Routes a Refusal. A Release or StatusAsk for an unknown job is refused with `of: 'commit'`. */
-function onRefusal(turn: Turn, message: MessageOf<'refusal'>): void {
-  const job = turn.state.jobs[message.body.job]
+function onRefusal(transition: Transition, message: MessageOf<'refusal'>): void {
+  const job = transition.state.jobs[message.body.job]
   if (job === undefined) return
   if (message.body.of === 'jobOffer') {
-    onQueued(turn, job, message)
-    return onOfferRefused(turn, message)
+    onQueued(transition, job, message)
+    return onOfferRefused(transition, message)
   }
-  if (job.state === JobState.withdrawing) return onLeadAnswer(turn, message)
-  if (job.state === JobState.running && witnesses(turn, job).includes(message.from))
-    return onHeard(turn, job, message.from)
-  if (message.body.of === 'award') return onAwardRefused(turn, message)
-  if (job.state === JobState.committing) return onCommitRefused(turn, message)
-  if (message.body.code === RefusalCode.unknown) onStatusRefused(turn, job, message)
+  if (job.state === JobState.withdrawing) return onLeadAnswer(transition, message)
+  if (job.state === JobState.running && witnesses(transition, job).includes(message.from))
+    return onHeard(transition, job, message.from)
+  if (message.body.of === 'award') return onAwardRefused(transition, message)
+  if (job.state === JobState.committing) return onCommitRefused(transition, message)
+  if (message.body.code === RefusalCode.unknown) onStatusRefused(transition, job, message)
 }
 
 /** The lead does not know the attempt, so nothing of it runs there. */
-function onStatusRefused(turn: Turn, job: Job, message: { from: string; body: { attempt: number } }): void {
+function onStatusRefused(transition: Transition, job: Job, message: { from: string; body: { attempt: number } }): void {
   if (message.body.attempt !== job.attempt || gangOf(job)?.driver !== message.from) return
   const detail = 'it does not know the attempt'
   if (job.state === JobState.forming) {
     const outcome = outcomeOf(EndCause.notStarted, detail, message.from)
-    return failAttempt(turn, job.job, { outcome, soft: [message.from], hard: [], counted: true, settled: true })
+    return failAttempt(transition, job.job, { outcome, soft: [message.from], hard: [], counted: true, settled: true })
   }
-  finishing.loseLead(turn, job.job, EndCause.driverLost, detail)
+  finishing.loseLead(transition, job.job, EndCause.driverLost, detail)
 }
 
-function routeReport(turn: Turn, report: Report): void {
+function routeReport(transition: Transition, report: Report): void {
   if (report.type === 'paymentPolicy' || report.type === 'wallet' || report.type === 'trust') {
-    onPolicy(turn, report)
-    return renewOverdue(turn)
+    onPolicy(transition, report)
+    return renewOverdue(transition)
   }
-  if (report.type === 'channelRead' || report.type === 'channelFailed') return onChannel(turn, report)
-  onReport(turn, report)
+  if (report.type === 'channelRead' || report.type === 'channelFailed') return onChannel(transition, report)
+  onReport(transition, report)
 }
 
-function onReport(turn: Turn, report: Report): void {
+function onReport(transition: Transition, report: Report): void {
   if (report.type === 'candidates') {
-    onRecruitCandidates(turn, report)
-    onOthers(turn, report)
-    return onCandidates(turn, report)
+    onRecruitCandidates(transition, report)
+    onOthers(transition, report)
+    return onCandidates(transition, report)
   }
-  if (report.type === 'resultFetched') return finishing.onResultFetched(turn, report)
-  if (report.type === 'stepsMeasured') return onStepsMeasured(turn, report)
-  if (report.type === 'contacts') return onContacts(turn, report.contacts)
-  if (report.type === 'jobRules') return onJobRules(turn, report.job, report.rules)
-  if (report.type === 'peerSlow') return noteSlowLead(turn, report.peer)
-  const change = viewFrom(report, turn.at)
-  if (change !== undefined) return turn.record({ type: 'requester/viewChanged', volatile: true, change })
+  if (report.type === 'resultFetched') return finishing.onResultFetched(transition, report)
+  if (report.type === 'stepsMeasured') return onStepsMeasured(transition, report)
+  if (report.type === 'contacts') return onContacts(transition, report.contacts)
+  if (report.type === 'jobRules') return onJobRules(transition, report.job, report.rules)
+  if (report.type === 'peerSlow') return noteSlowLead(transition, report.peer)
+  const change = viewFrom(report, transition.at)
+  if (change !== undefined) return transition.record({ type: 'requester/viewChanged', volatile: true, change })
   if (report.type !== 'unreachable') return undefined
-  const job = turn.state.jobs[report.job]
+  const job = transition.state.jobs[report.job]
   if (job?.attempt !== report.attempt) return undefined
   if (report.messageType === 'jobOffer' && job.state === JobState.offered)
-    return onOfferUnreachable(turn, job, report.peer)
+    return onOfferUnreachable(transition, job, report.peer)
   if (report.messageType === 'award' && job.state === JobState.awarding)
-    return onAwardUnreachable(turn, job, report.peer)
+    return onAwardUnreachable(transition, job, report.peer)
 }
 
 function viewFrom(report: Report, at: Moment): Partial<RequesterState> | undefined {
@@ -228,43 +231,45 @@ function viewFrom(report: Report, at: Moment): Partial<RequesterState> | undefin
   return report.type === 'pastRuns' ? { pastRuns: report.runs } : undefined
 }
 
-function onTimer(turn: Turn, key: string): void {
-  if (key === DEPOSITS_TIMER) return retryDeposits(turn)
+function onTimer(transition: Transition, key: string): void {
+  if (key === DEPOSITS_TIMER) return retryDeposits(transition)
   const { job: id = '', name } = parseTimerKey(key) ?? {}
-  const job = turn.state.jobs[id]
-  if (name !== undefined && job !== undefined) ON_TIMER[name](turn, job)
+  const job = transition.state.jobs[id]
+  if (name !== undefined && job !== undefined) ON_TIMER[name](transition, job)
 }
 
-type ForJob = (turn: Turn, job: Job) => void
+type ForJob = (transition: Transition, job: Job) => void
 
 const ON_TIMER: Readonly<Record<TimerName, ForJob>> = Object.freeze({
-  phase: (turn, job) => ON_PHASE_OVER[job.state](turn, job),
-  repeat: (turn, job) => ON_REPEAT[job.state]?.(turn, job),
-  window: (turn, job) => (job.state === JobState.offered ? onWindow(turn, job) : undefined),
-  grants: (turn, job) => (job.state === JobState.awarding ? onGrantsGrace(turn, job) : undefined),
-  watch(turn, job) {
-    repeatAmendment(turn, job)
-    watchMembers(turn, job)
-    recruit(turn, turn.job(job.job))
+  phase: (transition, job) => ON_PHASE_OVER[job.state](transition, job),
+  repeat: (transition, job) => ON_REPEAT[job.state]?.(transition, job),
+  window: (transition, job) => (job.state === JobState.offered ? onWindow(transition, job) : undefined),
+  grants: (transition, job) => (job.state === JobState.awarding ? onGrantsGrace(transition, job) : undefined),
+  watch(transition, job) {
+    repeatAmendment(transition, job)
+    watchMembers(transition, job)
+    recruit(transition, transition.job(job.job))
   },
   renew: renewLeases
 })
 
 /** What happens when a state lasts too long. */
 const ON_PHASE_OVER: Readonly<Record<JobState, ForJob>> = Object.freeze({
-  waiting: (turn, job) => (job.waitsFor === undefined ? nextAttempt(turn, job.job) : turn.exitTimer(job.job)),
-  offered: (turn, { job }) => closeBids(turn, job),
+  waiting: (transition, job) =>
+    job.waitsFor === undefined ? nextAttempt(transition, job.job) : transition.exitTimer(job.job),
+  offered: (transition, { job }) => closeBids(transition, job),
   planned: onPlanStale,
   awarding: onAwardTimeout,
   committing: onCommitTimeout,
-  forming: (turn, job) => (awaitStart(turn, job) ? undefined : onFormingTimeout(turn, job)),
-  withdrawing: (turn, job) => finishing.attemptOver(turn, job, outcomeOf(EndCause.released, '')),
-  running: (turn, job) =>
-    onLeadOverdue(turn, job, EndCause.termOver, job.stopAsked ? 'it did not stop in time' : 'its term is over'),
-  finishing: (turn, job) => onLeadOverdue(turn, job, EndCause.driverLost, 'its result did not come in time'),
+  forming: (transition, job) => (awaitStart(transition, job) ? undefined : onFormingTimeout(transition, job)),
+  withdrawing: (transition, job) => finishing.attemptOver(transition, job, outcomeOf(EndCause.released, '')),
+  running: (transition, job) =>
+    onLeadOverdue(transition, job, EndCause.termOver, job.stopAsked ? 'it did not stop in time' : 'its term is over'),
+  finishing: (transition, job) =>
+    onLeadOverdue(transition, job, EndCause.driverLost, 'its result did not come in time'),
   fetching: finishing.onFetchTimeout,
-  salvaging: (turn, { job }) => finishing.salvageWhenDone(turn, job, true),
-  ended: (turn, job) => turn.record(forgottenRecord(job))
+  salvaging: (transition, { job }) => finishing.salvageWhenDone(transition, job, true),
+  ended: (transition, job) => transition.record(forgottenRecord(job))
 })
 
 /** Retransmits each state's unanswered requests. */
@@ -277,8 +282,8 @@ const ON_REPEAT: Readonly<Partial<Record<JobState, ForJob>>> = Object.freeze({
   withdrawing: repeatWithdrawal,
   running: repeatStop,
   fetching: finishing.fetchResult,
-  salvaging(turn, job) {
-    finishing.repeatSalvage(turn, job)
-    restartWhenEnded(turn, turn.job(job.job))
+  salvaging(transition, job) {
+    finishing.repeatSalvage(transition, job)
+    restartWhenEnded(transition, transition.job(job.job))
   }
 })

@@ -7,7 +7,7 @@ import { type Job, memberOf, queuedAt } from './job.ts'
 import { restartsOf } from './losses.ts'
 import { priceFields } from './payment/prices.ts'
 import { bestQueue } from './queues.ts'
-import type { Turn } from './turn.ts'
+import type { Transition } from './transition.ts'
 
 /** The retry delay if a busy provider gives no `retryAfterMs`. */
 const BUSY_RETRY_MS = 5_000
@@ -15,31 +15,33 @@ const BUSY_RETRY_MS = 5_000
 const CLEANUP_MS = 10_000
 
 /** How much of the job's `waitMs` is left. */
-export function waitLeftMs(turn: Turn, job: Job): number {
-  return job.spec.waitMs - Math.max(0, turn.at.wallMs - queuedAt(job))
+export function waitLeftMs(transition: Transition, job: Job): number {
+  return job.spec.waitMs - Math.max(0, transition.at.wallMs - queuedAt(job))
 }
 
 /** Whether the job waits for busy providers. It always does after a failure, restart or fallback. */
-export function mayWait(turn: Turn, job: Job): boolean {
-  return waitLeftMs(turn, job) > 0 || job.failures > 0 || restartsOf(job) > 0 || job.relaxed !== undefined
+export function mayWait(transition: Transition, job: Job): boolean {
+  return waitLeftMs(transition, job) > 0 || job.failures > 0 || restartsOf(job) > 0 || job.relaxed !== undefined
 }
 
 /** Whether a provider is probably busy only with a job of this requester that failed or was stopped just before `job`. */
-export function isCleaningUp(turn: Turn, job: Job, [peer, { retryAfterMs }]: [PeerId, Refusal]): boolean {
+export function isCleaningUp(transition: Transition, job: Job, [peer, { retryAfterMs }]: [PeerId, Refusal]): boolean {
   if (retryAfterMs > CLEANUP_MS) return false
-  return Object.values(turn.state.jobs).some(
+  return Object.values(transition.state.jobs).some(
     ({ endedAt, outcome, gangs }) =>
       endedAt !== undefined &&
       endedAt <= queuedAt(job) &&
-      Math.abs(turn.at.wallMs - endedAt) < CLEANUP_MS &&
+      Math.abs(transition.at.wallMs - endedAt) < CLEANUP_MS &&
       outcome?.cause !== EndCause.succeeded &&
       Object.values(gangs).some((gang) => memberOf(gang, peer) !== undefined)
   )
 }
 
 /** The providers that fit and are busy, with their refusals. */
-export function busyRefusals(turn: Turn, id: JobId): Array<[PeerId, Refusal]> {
-  return Object.entries(turn.live(id).refused).filter(([, refusal]) => refusal.of === 'jobOffer' && !refusal.final)
+export function busyRefusals(transition: Transition, id: JobId): Array<[PeerId, Refusal]> {
+  return Object.entries(transition.live(id).refused).filter(
+    ([, refusal]) => refusal.of === 'jobOffer' && !refusal.final
+  )
 }
 
 /**
@@ -47,14 +49,14 @@ export function busyRefusals(turn: Turn, id: JobId): Array<[PeerId, Refusal]> {
  * @param counted whether this uses up a retry, because the job's `waitMs` has run out
  */
 export function waitForBusy(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   { busy, counted, funnel }: { busy: Array<[PeerId, Refusal]>; counted: boolean; funnel: Funnel }
 ): void {
-  const leftMs = waitLeftMs(turn, job)
-  const pauseMs = leastBusyMs(busy) + 1 + turn.at.rng.below(250)
+  const leftMs = waitLeftMs(transition, job)
+  const pauseMs = leastBusyMs(busy) + 1 + transition.at.rng.below(250)
   const waitMs = leftMs <= 0 ? pauseMs : Math.min(pauseMs, leftMs)
-  if (turn.context.edition === 2) {
+  if (transition.context.edition === 2) {
     const calls = busy.filter(([, { line = 0 }]) => line > 0).length
     const pools = (funnel.pools ?? []).flatMap(({ peer, problem }) =>
       problem === undefined ? [] : { peer, starting: 0, expectedMs: 0, problem }
@@ -65,12 +67,12 @@ export function waitForBusy(
       calls,
       ...(queue && { queue }),
       ...(pools.length > 0 && { pools }),
-      ...(leftMs > 0 ? { untilAt: turn.at.wallMs + leftMs } : {})
+      ...(leftMs > 0 ? { untilAt: transition.at.wallMs + leftMs } : {})
     }
-    turn.updateLive(job.job, { waits, awaited: busy.map(([peer]) => peer) })
-    turn.emit(job, 'job:waiting', { ...waits, waitMs, ...priceFields(job, funnel.prices) })
+    transition.updateLive(job.job, { waits, awaited: busy.map(([peer]) => peer) })
+    transition.emit(job, 'job:waiting', { ...waits, waitMs, ...priceFields(job, funnel.prices) })
   }
-  retryAttempt(turn, job.job, { failure: undefined, counted, waitMs, funnel, busy: busy.map(([peer]) => peer) })
+  retryAttempt(transition, job.job, { failure: undefined, counted, waitMs, funnel, busy: busy.map(([peer]) => peer) })
 }
 
 /**

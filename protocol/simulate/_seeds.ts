@@ -17,14 +17,14 @@ export const hash = (data: Uint8Array): Uint8Array => new Uint8Array(createHash(
 /** Totals of many runs, for the log of a test. */
 export class Totals {
   runs = 0
-  turns = 0
+  events = 0
   crashes = 0
   virtualMs = 0
   outcomes: Record<string, number> = {}
 
   add(report: RunReport): void {
     this.runs += 1
-    this.turns += report.turns
+    this.events += report.events
     this.crashes += report.crashes
     this.virtualMs += report.virtualMs
     for (const cause of Object.values(report.outcomes))
@@ -33,7 +33,7 @@ export class Totals {
 
   toString(): string {
     const hours = (this.virtualMs / 3_600_000).toFixed(1)
-    return `${this.runs} runs, ${hours} virtual hours, ${this.turns} events, ${this.crashes} crashes; ${JSON.stringify(this.outcomes)}`
+    return `${this.runs} runs, ${hours} virtual hours, ${this.events} events, ${this.crashes} crashes; ${JSON.stringify(this.outcomes)}`
   }
 }
 

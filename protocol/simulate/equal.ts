@@ -20,8 +20,8 @@ function differing(a: unknown, b: unknown): string | undefined {
 }
 
 /**
- * The first difference between a state and the fold, only in parts that this turn has changed. The others were compared
- * before.
+ * The first difference between a state and the fold, only in parts that this transition has changed. The others were
+ * compared before.
  */
 export function changedParts(
   was: Readonly<Record<string, unknown>>,

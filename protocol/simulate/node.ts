@@ -44,8 +44,11 @@ export interface NodeExtension {
   start: (node: SimNode) => void
   /** Gets the same effects as the `World`. */
   handle: (effect: Effect) => void
-  /** Events about a turn. They are logged if the turn reaches the disk, even if a crash keeps its effects from running. */
-  observe: (input: Input, turn: Decision<PeerState, PeerRecord>) => SwarmEvent[]
+  /**
+   * Events about a transition. They are logged if the transition reaches the disk, even if a crash keeps its effects
+   * from running.
+   */
+  observe: (input: Input, decision: Decision<PeerState, PeerRecord>) => SwarmEvent[]
 }
 
 export interface NodeOptions {
@@ -91,7 +94,7 @@ export class SimNode implements Endpoint {
   #driver: Driver<PeerState, PeerRecord>
   /** The state rebuilt from encoded and decoded journal records, to compare with the live state. */
   #folded: PeerState
-  /** The state after the latest turn. */
+  /** The state after the latest transition. */
   #checked: PeerState
   /** Journal lines that are not on disk yet, with their `journal:written` events. */
   #writing: Array<{ line: string; event: SwarmEvent; observed: LogLine[] }> = []
@@ -121,7 +124,7 @@ export class SimNode implements Endpoint {
     return this.#driver.state
   }
 
-  /** Whether the effects of all turns have run. */
+  /** Whether the effects of all transitions have run. */
   get settled(): boolean {
     return !this.#driver.isWaiting
   }
@@ -316,7 +319,7 @@ export class SimNode implements Endpoint {
     this.#driver.written()
   }
 
-  /** After every turn the state must equal the fold of the journal. Volatile records change nothing durable. */
+  /** After every transition the state must equal the fold of the journal. Volatile records change nothing durable. */
   #checkFold(state: PeerState): void {
     const [was, is, folded] = [durableState(this.#checked), durableState(state), durableState(this.#folded)]
     this.#checked = state

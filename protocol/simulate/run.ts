@@ -58,7 +58,7 @@ export interface RunReport {
   outcomes: Record<string, EndCause | undefined>
   /** How many attempts each job had, including those that never started. */
   attempts: Record<string, number>
-  turns: number
+  events: number
   virtualMs: number
   crashes: number
   /** How many effects each node ran. */
@@ -397,7 +397,7 @@ class Run {
       problems: this.#problems,
       outcomes: Object.fromEntries(this.#scenario.jobs.map((plan) => [plan.job, this.#jobOf(plan)?.outcome?.cause])),
       attempts: Object.fromEntries(this.#scenario.jobs.map((plan) => [plan.job, this.#jobOf(plan)?.attempt ?? 0])),
-      turns: this.#kernel.events,
+      events: this.#kernel.events,
       virtualMs: this.#kernel.now,
       crashes: this.#nodes.reduce((sum, node) => sum + node.crashes, 0),
       effects: Object.fromEntries(this.#nodes.map((node) => [node.self, node.effectsRun])),

@@ -14,13 +14,16 @@ const ROUNDING_MS = 2
 export class TimerCheck {
   #timers = new Map<string, { dueMonoMs: number; phase: string | undefined }>()
 
-  /** Returns the violation in this turn, if any. Must be called for every turn. */
-  see(before: PeerState, input: Input, at: Moment, turn: Decision<PeerState, PeerRecord>): string | undefined {
+  /** Returns the violation in this transition, if any. Must be called for every transition. */
+  see(before: PeerState, input: Input, at: Moment, decision: Decision<PeerState, PeerRecord>): string | undefined {
     const fault = input.type === 'timer' ? this.#fire(before, input.key, at.monoMs) : undefined
-    for (const effect of turn.effects) {
+    for (const effect of decision.effects) {
       if (effect.type === 'clearTimer') this.#timers.delete(effect.key)
       if (effect.type !== 'setTimer') continue
-      this.#timers.set(effect.key, { dueMonoMs: at.monoMs + effect.afterMs, phase: phaseOf(turn.state, effect.key) })
+      this.#timers.set(effect.key, {
+        dueMonoMs: at.monoMs + effect.afterMs,
+        phase: phaseOf(decision.state, effect.key)
+      })
     }
     return fault
   }

@@ -17,7 +17,7 @@ test('consecutive commit counts run every file, even if each commit changes ever
   )
 })
 
-test('a file keeps its turn when other files are added and durations change', (t) => {
+test('a file keeps its place in the rotation when other files are added and durations change', (t) => {
   const more = ['node/a.system.test.ts', ...files]
   const { share } = planOf(more, { count: 7, changed: [] }, { ...DURATIONS, files: {} })
   t.deepEqual(

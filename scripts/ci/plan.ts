@@ -27,7 +27,10 @@ export interface Plan {
   minutes: number
 }
 
-/** A file's share depends only on its name, so that it keeps its turn when other files or durations change. */
+/**
+ * A file's share depends only on its name, so that it keeps its place in the rotation when other files or durations
+ * change.
+ */
 export function shareOf(file: string): number {
   return createHash('sha256').update(file).digest().readUInt32BE() % SHARES
 }
@@ -46,18 +49,18 @@ export function planOf(files: string[], { count, changed }: History, durations: 
     })
     return longestFirst(taken, durations)
   }
-  const turnOf = (file: string): number => (shareOf(file) + SHARES - (count % SHARES)) % SHARES
-  const byTurn = files.toSorted((a, b) => turnOf(a) - turnOf(b))
+  const runsUntilDue = (file: string): number => (shareOf(file) + SHARES - (count % SHARES)) % SHARES
+  const byDue = files.toSorted((a, b) => runsUntilDue(a) - runsUntilDue(b))
 
   const always = take(files.filter(isAlways), Infinity)
   const share = take(
-    files.filter((file) => turnOf(file) === 0),
+    files.filter((file) => runsUntilDue(file) === 0),
     Infinity
   )
   const covering = take(coveringTests(changed, files), PLANNED_MINUTES)
   // They start last, and a long one would keep one lane busy beyond the planned time.
   const filling = take(
-    byTurn.filter((file) => tierOf(file, durations) !== 'release'),
+    byDue.filter((file) => tierOf(file, durations) !== 'release'),
     PLANNED_MINUTES
   )
   return { always, share, covering, filling, leftOut: [...waiting], minutes }

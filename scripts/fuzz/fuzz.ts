@@ -57,24 +57,24 @@ async function tryOnce(parser: Parser, input: Buffer, maxMs: number): Promise<vo
   await parse(parser, input)
   if (performance.now() - began <= maxMs) return
   let least = Infinity
-  for (let i = 0; i < REPETITIONS && least > maxMs; i++) least = Math.min(least, await longestTurnMs(parser, input))
+  for (let i = 0; i < REPETITIONS && least > maxMs; i++) least = Math.min(least, await longestBlockMs(parser, input))
   if (least > maxMs) throw new SlowError(`it takes ${Math.round(least)} ms of CPU time, and ${maxMs} are allowed`)
 }
 
 /** The most CPU time that the parser takes before it lets the event loop go on. */
-async function longestTurnMs(parser: Parser, input: Buffer): Promise<number> {
+async function longestBlockMs(parser: Parser, input: Buffer): Promise<number> {
   let [longestUs, isOver] = [0, false]
   let before = process.threadCpuUsage()
-  const onTurn = (): void => {
+  const onIteration = (): void => {
     const { user, system } = process.threadCpuUsage(before)
     longestUs = Math.max(longestUs, user + system)
     before = process.threadCpuUsage()
-    if (!isOver) setImmediate(onTurn)
+    if (!isOver) setImmediate(onIteration)
   }
-  setImmediate(onTurn)
+  setImmediate(onIteration)
   await parse(parser, input)
   isOver = true
-  onTurn()
+  onIteration()
   return longestUs / 1000
 }
 

@@ -76,14 +76,14 @@ test('random sequences of set, clear and run behave as with fake-timers', (t) =>
   const { timers, said, say, step } = make()
   const theirs: string[] = []
   const pairs: Array<{ ours: unknown; theirs: number }> = []
-  for (let turn = 0; turn < 5_000; turn++) {
+  for (let round = 0; round < 5_000; round++) {
     const draw = stream.below(10)
     const pair = pairs[stream.below(Math.max(1, pairs.length))]
     if (draw < 5) {
       const ms = 1 + stream.below(50)
-      const run = (): void => void theirs.push(`${clock.now} ${turn}`)
+      const run = (): void => void theirs.push(`${clock.now} ${round}`)
       pairs.push({
-        ours: timers.set(say(String(turn)), ms, []),
+        ours: timers.set(say(String(round)), ms, []),
         theirs: clock.setTimeout(run, ms) as unknown as number
       })
     } else if (draw < 7 && pair !== undefined) {

@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -39,7 +39,7 @@ test.serial('a node that fails while it drains has ended only when it is taken d
   let hasEnded = false
   const ended = life.ended.finally(() => (hasEnded = true))
   drained.reject(new NodeError(NodeErrorCode.failed, 'no space left'))
-  await turn()
+  await yieldToEventLoop()
   t.false(hasEnded)
   closed.reject(new Error('no space left'))
   await t.throwsAsync(ended, { message: 'no space left' })
@@ -53,7 +53,7 @@ test.serial('without its terminal, a node goes on if it is offered, and ends if 
   ] as const) {
     const { life, called, closed } = setUp(t, options)
     process.emit('SIGHUP')
-    await turn()
+    await yieldToEventLoop()
     t.deepEqual(called, expected)
     closed.resolve()
     await life.ended

@@ -100,9 +100,9 @@ test('a malformed response of the dashboard ends only its own request', async (t
     'HTTP/1.1 200 OK\r\nX: \u0001\r\n\r\n',
     'nonsense'
   ]
-  let turn = 0
+  let answered = 0
   const liar = createTcpServer((socket) =>
-    socket.on('error', () => {}).once('data', () => socket.end(answers[turn++] ?? ''))
+    socket.on('error', () => {}).once('data', () => socket.end(answers[answered++] ?? ''))
   )
   await new Promise<void>((resolve) => liar.listen(0, '127.0.0.1', resolve))
   const { port } = liar.address() as AddressInfo

@@ -1,7 +1,7 @@
 /** Asks a question at the terminal. */
 import { spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline/promises'
-import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop, setTimeout as delay } from 'node:timers/promises'
 import type { Output, Sink } from './output.ts'
 
 /** Time to drain type-ahead, which arrives as soon as the terminal is read. */
@@ -40,7 +40,7 @@ export async function askWord<T>(
     if (isConsent) {
       await delay(TYPED_BEFORE_MS)
       // On a busy machine, the timer can fire before the terminal has been read.
-      await nextTurn()
+      await yieldToEventLoop()
       terminal.write(null, { ctrl: true, name: 'u' })
     }
     for (;;) {

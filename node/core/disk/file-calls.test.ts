@@ -6,9 +6,9 @@ import { quickCalls } from './file-calls.ts'
 
 const CALLS = 200
 
-for (const { disk, callMs, leastTurns, mostTurns } of [
-  { disk: 'a fast disk, now and then', callMs: 0.2, leastTurns: 4, mostTurns: 15 },
-  { disk: 'a slow disk, after most calls', callMs: 2, leastTurns: CALLS / 2, mostTurns: Infinity }
+for (const { disk, callMs, minYields, maxYields } of [
+  { disk: 'a fast disk, now and then', callMs: 0.2, minYields: 4, maxYields: 15 },
+  { disk: 'a slow disk, after most calls', callMs: 2, minYields: CALLS / 2, maxYields: Infinity }
 ])
   test(`other work gets a turn on ${disk}`, async (t) => {
     const base = mkdtempSync(join(tmpdir(), 'swarm-calls-'))
@@ -17,16 +17,16 @@ for (const { disk, callMs, leastTurns, mostTurns } of [
     const call = quickCalls(() => (nowMs += callMs))
     const file = join(base, 'file')
     const fd = await call('open', file, 'wx')
-    let turns = 0
+    let yields = 0
     for (let at = 0; at < CALLS; ) {
       // A tick runs only when the chain of promises has to wait.
       let hasWaited = false
       process.nextTick(() => (hasWaited = true))
       at += await call('writev', fd, [Buffer.of(at)], at)
-      turns += Number(hasWaited)
+      yields += Number(hasWaited)
     }
     await call('close', fd)
-    t.true(turns >= leastTurns && turns <= mostTurns, `${turns} turns`)
+    t.true(yields >= minYields && yields <= maxYields, `${yields} yields`)
     t.deepEqual([...readFileSync(file)], [...Array(CALLS).keys()])
     await t.throwsAsync(call('open', file, 'wx'), { code: 'EEXIST' })
   })

@@ -3,9 +3,9 @@
  * disk, so they block while the disk is fast. On a slow one, such as a network mount, they go to the pool.
  */
 import fs from 'node:fs'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 
-/** The event loop gets a turn this often. */
+/** How often to yield to the event loop. */
 const SLICE_MS = 10
 /** How long calls may block on average, and how much of that can be saved up for a slow one. */
 const CALL_MS = 0.5
@@ -40,12 +40,12 @@ export const pooledCall: FileCall = async (name, ...args) =>
 
 /** For a loop of blocking calls. Await the result in each round, so that the node keeps answering. */
 export function pacer(nowMs = (): number => performance.now()): () => Promise<void> | undefined {
-  let turnMs = nowMs()
+  let yieldedAtMs = nowMs()
   const pause = async (): Promise<void> => {
-    await nextTurn()
-    turnMs = nowMs()
+    await yieldToEventLoop()
+    yieldedAtMs = nowMs()
   }
-  return () => (nowMs() - turnMs > SLICE_MS ? pause() : undefined)
+  return () => (nowMs() - yieldedAtMs > SLICE_MS ? pause() : undefined)
 }
 
 /** For one series of short calls on one disk. */

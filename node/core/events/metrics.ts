@@ -14,7 +14,7 @@ export interface Metrics {
   dropped: Pick<Counter<'reason'>, 'inc'>
   unreachable: Pick<Counter, 'inc'>
   records: Pick<Counter, 'inc'>
-  /** Time from a turn until its records are on the disk. */
+  /** Time from a transition until its records are on the disk. */
   journalSeconds: Pick<Histogram, 'startTimer'>
   leases: Pick<Gauge<'phase'>, 'inc' | 'reset'>
   jobs: Pick<Gauge<'phase'>, 'inc' | 'reset'>

@@ -35,9 +35,9 @@ test('a state with more than plain data is written at once', async (t) => {
 
 test('other work goes on while a large state is written', async (t) => {
   const jobs = stateWith(initial, manyJobs('settled', 50))
-  let turns = 0
-  const timer = setInterval(() => turns++, 0)
+  let ticks = 0
+  const timer = setInterval(() => ticks++, 0)
   await serializeInSlices(jobs, 0)
   clearInterval(timer)
-  t.true(turns >= 3, `${turns}`)
+  t.true(ticks >= 3, `${ticks}`)
 })

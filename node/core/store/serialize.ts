@@ -3,7 +3,7 @@
  * the result as it reads any other, also in version 0.1.0.
  */
 import { deepStrictEqual } from 'node:assert'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { DefaultSerializer, deserialize, serialize } from 'node:v8'
 
 const SLICE_MS = 10
@@ -46,7 +46,7 @@ async function slicesOf(value: unknown, sliceMs: number): Promise<Buffer[]> {
       // One for everything would sort the objects that it has seen again after each garbage collection.
       slices.push(out.releaseBuffer())
       out = new DefaultSerializer()
-      await nextTurn()
+      await yieldToEventLoop()
       sinceMs = performance.now()
     }
     if (depth === TABLE_DEPTH || !isPlain(part)) return void out.writeValue(withoutSharing(part))

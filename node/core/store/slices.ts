@@ -1,5 +1,5 @@
 /** Reads many entries of the store in slices, so that the node can do other work in between. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { Section } from './database.ts'
 
 export type Entry = [key: string, value: Uint8Array]
@@ -13,7 +13,7 @@ export interface SliceOptions {
   highWaterMarkBytes?: number
 }
 
-/** Yields the entries of a section in slices of at most `perSlice`, each in a turn of the event loop of its own. */
+/** Yields the entries of a section in slices of at most `perSlice`, each in its own iteration of the event loop. */
 export async function* entrySlices(section: Section, perSlice: number, options: SliceOptions): AsyncGenerator<Entry[]> {
   const iterator = section.iterator(options)
   try {
@@ -21,7 +21,7 @@ export async function* entrySlices(section: Section, perSlice: number, options: 
       const entries = await iterator.nextv(perSlice)
       if (entries.length === 0) return
       yield entries
-      await nextTurn()
+      await yieldToEventLoop()
     }
   } finally {
     await iterator.close()

@@ -1,5 +1,5 @@
 /** Snapshots of the state, so that a start only replays the last few thousand records of the journal. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { deserialize } from 'node:v8'
 import { crc32 } from 'node:zlib'
 import { FIRST_HASH, sequenceKey } from './entry.ts'
@@ -26,18 +26,18 @@ export function foldAll<S>(fold: Fold<S>, state: S, records: readonly unknown[])
   return fold.applyAll?.(state, records) ?? records.reduce<S>((folded, record) => fold.apply(folded, record), state)
 }
 
-/** The CRC-32 of the snapshot, then the snapshot itself. Each pass over all bytes has a turn of its own. */
+/** The CRC-32 of the snapshot, then the snapshot itself. The event loop runs between passes over the bytes. */
 async function encode(snapshot: Snapshot<unknown>): Promise<Buffer> {
   const slices = await serializeInSlices(snapshot)
   let checksum = 0
   for (const slice of slices) {
     checksum = crc32(slice, checksum)
-    await nextTurn()
+    await yieldToEventLoop()
   }
   const head = Buffer.alloc(4)
   head.writeUInt32BE(checksum, 0)
   const bytes = Buffer.concat([head, ...slices])
-  await nextTurn()
+  await yieldToEventLoop()
   return bytes
 }
 

@@ -9,7 +9,7 @@ import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
-import { askInTurn } from './fetch-manifest.ts'
+import { askUntilAnswered } from './fetch-manifest.ts'
 import type { FetchEvent } from './fetch-types.ts'
 import { fetchBlob } from './fetch.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
@@ -35,7 +35,7 @@ export async function fetchFile(options: FetchFileOptions): Promise<void> {
   const { blob, signal } = options
   const implied = impliedManifest(blob)
   if (implied !== undefined) return await fetchInto(implied, options)
-  await askInTurn(blob.sha256, options.sources, signal, async (author, sources) => {
+  await askUntilAnswered(blob.sha256, options.sources, signal, async (author, sources) => {
     try {
       await fetchWith(await askManifest(author, blob, signal), author, { ...options, sources })
     } catch (error) {

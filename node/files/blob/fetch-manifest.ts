@@ -18,7 +18,7 @@ export async function fetchManifest(
   sources: readonly BlobSource[],
   signal: AbortSignal
 ): Promise<Manifest> {
-  return await askInTurn(`the manifest ${address}`, sources, signal, async (source) => {
+  return await askUntilAnswered(`the manifest ${address}`, sources, signal, async (source) => {
     try {
       return openManifest(await source.manifest(address, signal), address)
     } catch (cause) {
@@ -34,7 +34,7 @@ export async function fetchManifest(
  * @param ask gets the source, and all that are left
  * @param what is missing if there is no source
  */
-export async function askInTurn<T>(
+export async function askUntilAnswered<T>(
   what: string,
   sources: readonly BlobSource[],
   signal: AbortSignal,

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { ByteReader } from './byte-reader.ts'
 import { MeshConnection } from './mesh-connection.ts'
@@ -16,7 +16,7 @@ async function connection(t: ExecutionContext, answers: ReadonlyArray<ReadonlyAr
       asked.push(request.toString())
       for (const piece of pieces) {
         socket.write(piece)
-        await turn()
+        await yieldToEventLoop()
       }
     }
     socket.end()

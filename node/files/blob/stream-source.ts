@@ -108,8 +108,8 @@ export class StreamSource implements BlobSource {
     const connection = await this.#open(signal)
     signal.throwIfAborted()
     const before = connection.replies.idle()
-    const turn = Promise.withResolvers<void>()
-    void connection.replies.run(() => turn.promise)
+    const replyRead = Promise.withResolvers<void>()
+    void connection.replies.run(() => replyRead.promise)
     using _ = addAbortListener(signal, () => connection.stream.abort(new Error('no longer wanted')))
     let isWhole = false
     try {
@@ -128,7 +128,7 @@ export class StreamSource implements BlobSource {
     } finally {
       connection.pending -= 1
       if (!isWhole) connection.stream.abort(new Error('the reply was not read to its end'))
-      turn.resolve()
+      replyRead.resolve()
     }
   }
 

@@ -4,7 +4,7 @@ import { refused, serverFault } from './errors.ts'
 import { CONCURRENCY, findFiles, type Folders, partBytesOf, readPart } from './upload-files.ts'
 import { type S3Client, textOf } from './s3-client.ts'
 
-const TURN_MS = 86_400_000
+const SLOT_WAIT_MS = 86_400_000
 /** With doubling pauses, these outlast an outage of half a minute. */
 const TRIES = 8
 const ABORT_MS = 10_000
@@ -68,12 +68,12 @@ export async function uploadFiles(
   const bad = files.find(({ key }) => key.split('/').includes('') || /(^|[/\\])\.\.?($|[/\\])/.test(key))
   if (bad !== undefined) throw refused(`'${bad.key}' cannot be the key of an object`)
   const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
-  const turns = new Semaphore(CONCURRENCY)
+  const slots = new Semaphore(CONCURRENCY)
   let sentBytes = 0
   await forEach(files, async (file) => {
     const put: Put = async (at, length, query) => {
-      if (!(await turns.acquire(1, TURN_MS, signal))) throw new Error('the upload was interrupted')
-      const etag = await file.put(at, length, query).finally(() => turns.release())
+      if (!(await slots.acquire(1, SLOT_WAIT_MS, signal))) throw new Error('the upload was interrupted')
+      const etag = await file.put(at, length, query).finally(() => slots.release())
       sentBytes += length
       onProgress?.(sentBytes, sizeBytes)
       return etag

@@ -128,7 +128,7 @@ async function sendBytes(response: ServerResponse, one: OneFile, start: number, 
     const { at = 0, length = 0 } = manifest.chunks[index] ?? {}
     const [from, to] = [Math.max(start, at), Math.min(end, at + length)]
     await withoutIdleLimit(response, set.ensure(file, from, to))
-    // Bytes behind this chunk are requested now and awaited in their turn.
+    // Bytes behind this chunk are requested now and awaited in order.
     set.ensure(file, to, Math.min(end, to + READ_AHEAD_BYTES)).catch(() => {})
     await withResponseMemory(response.req, length, async () => {
       const bytes = await set.read(index, from - at, to - at)

@@ -6,7 +6,7 @@
 import { chmodSync, mkdirSync } from 'node:fs'
 import { rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { CachedBlob } from '../blob/cached-blob.ts'
 import { isNoLink } from '../../core/disk/hard-link.ts'
 import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
@@ -114,7 +114,7 @@ export class SetFolder {
       makeFolder(dirname(path))
       await add(file, join(staging, path))
       if (performance.now() - sliceMonoMs < SLICE_MS) continue
-      await turn()
+      await yieldToEventLoop()
       signal.throwIfAborted()
       sliceMonoMs = performance.now()
     }

@@ -1,6 +1,6 @@
 /**
  * A connection to a job API server. If a client sends further requests before the first is answered (pipelining), a few
- * of them wait for their turn. A connection with more of them is closed, and so is one without a complete request for
+ * of them are queued. A connection with more of them is closed, and so is one without a complete request for
  * too long.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'

@@ -1,7 +1,7 @@
 /** The routes of a job API server, and helpers that all of them need. */
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { reserveBody } from './body-memory.ts'
 import { JobApiRefusal } from './refusal.ts'
 
@@ -93,7 +93,7 @@ export function reply(response: ServerResponse, status: number, value?: unknown)
  * meanwhile.
  */
 export async function sendPart(response: ServerResponse, piece: Uint8Array | string): Promise<void> {
-  if (response.write(piece)) return await turn()
+  if (response.write(piece)) return await yieldToEventLoop()
   if (response.destroyed) return
   const left = new AbortController()
   const leave = (): void => left.abort()

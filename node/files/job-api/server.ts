@@ -36,7 +36,7 @@ const BOUNDS = {
   requests: 384,
   /** The memory for request bodies, and the same again for responses. */
   bodyBytes: 64 * 1024 * 1024,
-  /** How long a request waits for its turn before it gets a 503. */
+  /** How long a request may be queued before it gets a 503. */
   waitMs: 10_000,
   /** A connection without traffic for this long is closed, even in the middle of a request. */
   idleMs: 120_000,

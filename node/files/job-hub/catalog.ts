@@ -12,7 +12,7 @@ import { GIT_DIGEST, parseSnapshot, readSnapshot, type Snapshot } from './snapsh
 const MAX_LISTS = 2048
 const MAX_LIST_CHARS = 64 * 2 ** 20
 const CONCURRENT_LISTS = 4
-const TURN_MS = 3_600_000
+const SLOT_WAIT_MS = 3_600_000
 /**
  * A failure is repeated until the job has not asked for this long. Libraries take any error for an optional file to mean
  * that it is absent, so the required files of the same load have to fail too.
@@ -133,7 +133,7 @@ export class Catalog {
   }
 
   async #counted<T>(list: () => Promise<T>): Promise<T> {
-    if (!(await this.#listing.acquire(1, TURN_MS, this.#options.signal))) throw tooMany()
+    if (!(await this.#listing.acquire(1, SLOT_WAIT_MS, this.#options.signal))) throw tooMany()
     try {
       if (this.#chars > MAX_LIST_CHARS) throw tooMany()
       const found = await list()

@@ -16,7 +16,7 @@ import { MAX_SMALL_BYTES, readSmallFile, verified } from './snapshot.ts'
 /** Smaller files pass through memory: a dataset with thousands of images would slow down the cache for everyone. */
 const MIN_CACHED_BYTES = 4 * 2 ** 20
 const MEMORY_BYTES = 32 * 2 ** 20
-const TURN_MS = 3_600_000
+const MEMORY_WAIT_MS = 3_600_000
 
 export interface WantedFile {
   repository: string
@@ -89,7 +89,7 @@ export class Contents {
   async #useSmall(wanted: WantedFile, isNamed: boolean, send: Send): Promise<void> {
     const { file } = wanted
     const { sizeBytes = 0 } = file
-    if (!(await this.#memory.acquire(sizeBytes, TURN_MS, this.#options.signal)))
+    if (!(await this.#memory.acquire(sizeBytes, MEMORY_WAIT_MS, this.#options.signal)))
       throw new Error('other downloads took too long')
     try {
       const read = async (): Promise<Buffer> => verified(await this.#readSmall(wanted, isNamed), file)

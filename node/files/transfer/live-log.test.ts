@@ -25,7 +25,7 @@ test('a reader gets all lines of a busy program, in far fewer pieces than lines'
   const lines = Array.from({ length: LINES }, (_, line) => `line ${line}\n`)
   for (const line of lines) {
     await appendFile(file, line)
-    // Gives the reader a turn.
+    // Lets the reader run.
     await new Promise(setImmediate)
   }
   log.complete()

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { buffer, text } from 'node:stream/consumers'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { bytes, JOB, refuseAll, startNetwork } from './_network.ts'
@@ -60,7 +60,8 @@ test.serial('a download waits for a slow reader, and arrives whole', async (t) =
   const { client, servers, streams } = await startNetwork(t, [{ port }])
   const socket = await client.port(servers[0]!.self, JOB, 1, 8888, soon())
   // Whoever reads nothing gets at most what the buffers on the way hold.
-  for (let before = -1; before !== streams[0]!.readBufferLength; await turn()) before = streams[0]!.readBufferLength
+  for (let before = -1; before !== streams[0]!.readBufferLength; await yieldToEventLoop())
+    before = streams[0]!.readBufferLength
   await new Promise((resolve) => setTimeout(resolve, 300))
   t.false(isTaken)
   t.true(streams[0]!.readBufferLength <= 4 * 2 ** 20)

@@ -1,5 +1,5 @@
 /** Checks a statement. Anybody can edit its file, so only the signed receipts in it count. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { formatAmount } from '../../core/text/money.ts'
@@ -36,7 +36,7 @@ export async function contentProblems(statement: Statement, records: Records): P
     const problem = seen.has(line.id) ? 'is listed twice' : lineProblem(line, statement, records)
     if (problem !== undefined) problems.push(`${named(line)} ${problem}`)
     seen.add(line.id)
-    await nextTurn()
+    await yieldToEventLoop()
   }
   const totals = totalsOf(receipts, (provider) => provider === issuer)
   if (!isDeepStrictEqual(totals, statement.totals)) problems.push('its totals are not the sums of its receipts')

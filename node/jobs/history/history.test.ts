@@ -99,15 +99,15 @@ test('a search through everything is done in slices, between which other work ru
   const sizes: number[] = []
   for await (const slice of history.newestFirst()) sizes.push(slice.length)
   t.true(Math.max(...sizes) <= ENTRIES_PER_SLICE, `slices of ${sizes.join()}`)
-  let turns = 0
+  let ticks = 0
   const count = (): void => {
-    turns++
+    ticks++
     timer = setImmediate(count)
   }
   let timer = setImmediate(count)
   t.deepEqual((await listJobs([], history, { text: 'nothing has this' }, NOW)).jobs, [])
   clearImmediate(timer)
-  t.true(turns >= 5, `${turns} turns`)
+  t.true(ticks >= 5, `${ticks} ticks`)
 })
 
 test('the oldest logs make room, and jobs go when their term is over', async (t) => {

@@ -1,6 +1,6 @@
 /**
  * The jobs of this node that have ended, for years. The state of the protocol forgets them after minutes, so neither a
- * turn nor a snapshot costs more because there were many jobs.
+ * transition nor a snapshot costs more because there were many jobs.
  *
  * Keys of the section: `at/TIME/JOB` → the job, `id/JOB` → the time in its key, `log/TIME/JOB` → disk that its log takes.
  */
@@ -25,7 +25,7 @@ export interface HistoryEntry {
 }
 
 /**
- * How many entries are read or written in one turn of the event loop. An entry has about 1 kB, and the node has to
+ * How many entries are read or written in one iteration of the event loop. An entry has about 1 kB, and the node has to
  * answer others meanwhile.
  */
 export const ENTRIES_PER_SLICE = 200

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test from 'ava'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { bookIntroduction, emptyLedger, type Ledger, unreadLedger } from '../../../protocol/reputation/ledger.ts'
@@ -42,7 +42,7 @@ function receipt(id: number, role: ReceiptView['role'], change: Partial<ReceiptV
   }
 }
 
-function read(receipts: ReceiptView[], reputation: Ledger, onEach: () => Promise<void> = nextTurn) {
+function read(receipts: ReceiptView[], reputation: Ledger, onEach: () => Promise<void> = yieldToEventLoop) {
   const list = async function* () {
     for (const one of receipts) {
       await onEach()

@@ -19,7 +19,7 @@ export interface PastOptions {
 
 /**
  * What passed with each peer by the receipts in the store, or undefined if the ledger has them. This reads all receipts,
- * a slice in each turn of the event loop.
+ * a slice in each iteration of the event loop.
  */
 export async function pastReputation(options: PastOptions): Promise<Ledger['accounts'] | undefined> {
   const { receipts, stateOf } = options

@@ -65,27 +65,27 @@ async function storeAsReleased(dir: string, receipts: readonly KnownReceipt[]): 
   await crash()
 }
 
-/** Counts the checked signatures, in all and the most in one turn of the event loop. */
+/** Counts the checked signatures, in all and the most in one iteration of the event loop. */
 function countingVerify() {
-  const count = { all: 0, mostInTurn: 0 }
-  let inTurn = 0
+  const count = { all: 0, mostPerIteration: 0 }
+  let inIteration = 0
   const counting: Verify = (...args) => {
-    if (inTurn === 0) setImmediate(() => (inTurn = 0))
+    if (inIteration === 0) setImmediate(() => (inIteration = 0))
     count.all++
-    count.mostInTurn = Math.max(count.mostInTurn, ++inTurn)
+    count.mostPerIteration = Math.max(count.mostPerIteration, ++inIteration)
     return verify(...args)
   }
   return { count, verify: counting }
 }
 
-test('receipts of release 0.1.0 are read as they are, a slice in each turn, and their signatures are checked once', async (t) => {
+test('receipts of release 0.1.0 are read as they are, a slice at a time, and their signatures are checked once', async (t) => {
   const dir = folder(t)
   const all = 3 * RECEIPTS_PER_SLICE + 1
   await storeAsReleased(dir, receiptsOf(all))
   const first = countingVerify()
   const opened = await open(dir, first.verify)
   t.is((await opened.jobs()).length, all)
-  t.deepEqual(first.count, { all: SIGNATURES * all, mostInTurn: SIGNATURES * RECEIPTS_PER_SLICE })
+  t.deepEqual(first.count, { all: SIGNATURES * all, mostPerIteration: SIGNATURES * RECEIPTS_PER_SLICE })
   t.is((await opened.jobs()).length, all)
   t.is(first.count.all, SIGNATURES * all)
   await opened.close()

@@ -2,7 +2,7 @@
  * Keeps this node's receipts of both roles for good, since the protocol's journal forgets them after a while. In years
  * they become many, so they stay on the disk and are read in slices.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { ownValue } from '../../../protocol/own-value.ts'
 import { sealEnvelope, type Sign } from '../../../protocol/messages/envelope.ts'
 import type { Message, ReceiptSignature, Signed, UsageReceipt } from '../../../protocol/messages/messages.ts'
@@ -69,7 +69,7 @@ export class Receipts {
       const left = [...receipts]
       while (left.length > 0) {
         await this.#storeSlice(left.splice(0, RECEIPTS_PER_SLICE))
-        await nextTurn()
+        await yieldToEventLoop()
       }
     })
   }

@@ -8,7 +8,10 @@ import type { Section } from '../../core/store/database.ts'
 import type { Journal } from '../../core/store/journal.ts'
 import { type Entry, entrySlices } from '../../core/store/slices.ts'
 
-/** How many receipts one turn of the event loop handles. Checking the signatures of one takes up to half a millisecond. */
+/**
+ * How many receipts one iteration of the event loop handles. Checking the signatures of one takes up to half a
+ * millisecond.
+ */
 export const RECEIPTS_PER_SLICE = 16
 const UNCHECKED = Buffer.alloc(0)
 const CHECKED = Buffer.from('1')

@@ -1,5 +1,5 @@
 /** Moves ended jobs of this node from the state of the protocol into the history, and keeps that within its limits. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
@@ -77,7 +77,7 @@ export class EndedJobs {
         return { view: jobView(state, job, record), record, diskBytes: await files.diskBytes(job.job), run }
       })
       await history.put(await Promise.all(entries))
-      await nextTurn()
+      await yieldToEventLoop()
     }
   }
 
@@ -121,7 +121,7 @@ export class EndedJobs {
   async #release(jobs: readonly JobId[]): Promise<void> {
     for (const slice of slicesOf(jobs)) {
       await this.#options.files.release(slice)
-      await nextTurn()
+      await yieldToEventLoop()
     }
   }
 }

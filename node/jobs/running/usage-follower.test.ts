@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { LogEvent } from '../../core/events/events.ts'
@@ -61,8 +61,8 @@ async function follow(t: ExecutionContext, minutes: number) {
     now = minute * MINUTE
     pieces.alice.write({ ...gpu(97), stepTimes: stepTimesOf(500, 3400) })
     pieces.bob.write({ ...gpu(minute === 0 ? 50 : 0), stepTimes: { total: 'many' } })
-    while (pieces.alice.readableLength + pieces.bob.readableLength > 0) await nextTurn()
-    await nextTurn()
+    while (pieces.alice.readableLength + pieces.bob.readableLength > 0) await yieldToEventLoop()
+    await yieldToEventLoop()
   }
   const end = async () => {
     for (const stream of Object.values(pieces)) stream.end()

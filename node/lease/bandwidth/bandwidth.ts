@@ -71,10 +71,10 @@ export class LeaseBandwidth {
     if (recent !== undefined && performance.now() - recent.atMs < REUSE_MS) return this.#report(key, recent.mbps)
     if (this.#probes++ >= MAX_PROBES) return
     // The two take turns, because a download delays the ACKs of one in the opposite direction.
-    const turnMs = probeMs(usedCandidate(pair)?.rttMs ?? 0) + POLL_MS
-    const bothTurns = pause(2 * turnMs, signal).catch(() => {})
+    const slotMs = probeMs(usedCandidate(pair)?.rttMs ?? 0) + POLL_MS
+    const bothSlots = pause(2 * slotMs, signal).catch(() => {})
     try {
-      if (!isFirst) await pause(turnMs, signal)
+      if (!isFirst) await pause(slotMs, signal)
       const mbps = await this.#probe(pair, address)
       recentBandwidths.set(key, { mbps, atMs: performance.now() })
       this.#report(key, mbps)
@@ -83,7 +83,7 @@ export class LeaseBandwidth {
       emit('network:unmeasured', { other: pair.peer, reason: (error as Error).message })
       this.#report(key, undefined)
     }
-    await bothTurns
+    await bothSlots
     // The first round trips were timed while the nodes were busy with the job's start.
     if (!signal.aborted) this.#options.onMeasured()
   }

@@ -35,12 +35,12 @@ async function watch(t: ExecutionContext, usedMib: () => number, watches = { cle
     ownersFreeMib
   })
   // The watch does not keep the process alive, so the test has to.
-  const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve))
+  const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve))
   const moreChecks = async (count: number): Promise<void> => {
-    for (const end = disk.checks + count; disk.checks < end; ) await turn()
+    for (const end = disk.checks + count; disk.checks < end; ) await yieldToEventLoop()
   }
   const full = async (): Promise<string> => {
-    while (disk.failed === '') await turn()
+    while (disk.failed === '') await yieldToEventLoop()
     return disk.failed
   }
   return { disk, logDir, full, moreChecks, look }

@@ -273,7 +273,7 @@ test('if Ray dies while the working directory still arrives, the work fails at o
   world.prepare()
   world.join()
   world.start()
-  // Ray has started by the next turn of the event loop.
+  // Ray has started by the next iteration of the event loop.
   while (!done.includes('head')) await new Promise((resolve) => setImmediate(resolve))
   onRay({ type: 'died', part: 'raylet', reason: 'raylet ended' })
   t.like(reports.at(-1), { type: 'workFailed', cause: 'runtime-failed', detail: 'raylet ended' })

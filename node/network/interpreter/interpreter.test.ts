@@ -9,7 +9,7 @@ const jobOf = (input: Input): string =>
   input.type === 'command' && 'job' in input.command ? (input.command.job ?? '') : ''
 const stop = (lease: string) => ({ type: 'stopWork' as const, lease, epoch: 1, pack: false })
 
-test('a failed write stops the interpreter, and no effect of its turn or a later one runs', async (t) => {
+test('a failed write stops the interpreter, and no effect of its transition or a later one runs', async (t) => {
   const { interpreter, journal, done, fatal } = interpret(
     scripted((input) => ({
       records: [{ type: 'r' }],
@@ -39,7 +39,7 @@ test('an input that makes the machine throw is dropped, and changes nothing', (t
   t.is(journal.seq, 1)
 })
 
-test.serial('a timer whose turn failed fires again, and a failed restart stops the node', async (t) => {
+test.serial('a timer whose transition failed fires again, and a failed restart stops the node', async (t) => {
   t.timeout(60_000)
   const { mock } = await import('node:test')
   mock.timers.enable({ apis: ['setTimeout'] })
@@ -182,7 +182,7 @@ test('the event log lists journalled records before the messages that follow fro
   t.false(JSON.stringify(lines).includes('secret'))
 })
 
-test('a stopped interpreter runs no more turns or timers', async (t) => {
+test('a stopped interpreter runs no more transitions or timers', async (t) => {
   const { interpreter, done } = interpret(
     scripted(() => ({ effects: [{ type: 'setTimer', key: 'k', afterMs: 1 }, stop('x')] }))
   )

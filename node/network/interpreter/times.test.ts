@@ -46,7 +46,7 @@ for (const shiftMs of [HOUR, -HOUR, 45_000, -90_000])
     const [off, one, two] = nodes(shiftMs, 0, 0) as [ReturnType<typeof nodes>[number], ...ReturnType<typeof nodes>]
     for (const asked of [one!, two!]) off.interpreter.askTime(asked.peer)
     one!.interpreter.askTime(two!.peer)
-    for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+    for (let tick = 0; tick < 50; tick++) await new Promise(setImmediate)
     t.like(off.view(), { verdict: 'own', compared: 2 })
     t.true(Math.abs(off.view().aheadMs - shiftMs) < 5_000)
     t.like(one!.view(), { verdict: 'right', peers: [{ peer: off.peer }] })
@@ -58,10 +58,10 @@ test('a node notices answers to the questions of another one that has its key', 
   const first = add()
   const copy = add(0, first.identity)
   copy.interpreter.askTime(peer.peer)
-  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+  for (let tick = 0; tick < 50; tick++) await new Promise(setImmediate)
   t.deepEqual(copy.answeredOthers, [], 'this was its own question')
   first.interpreter.askTime(peer.peer)
-  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+  for (let tick = 0; tick < 50; tick++) await new Promise(setImmediate)
   t.deepEqual(copy.answeredOthers, [peer.peer])
 })
 
@@ -73,7 +73,7 @@ for (const shiftMs of [45_000, -45_000, HOUR])
       other.interpreter.askTime(off!.peer)
       off!.interpreter.askTime(other.peer)
     }
-    for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+    for (let tick = 0; tick < 50; tick++) await new Promise(setImmediate)
     t.deepEqual(
       all.flatMap(({ answeredOthers }) => answeredOthers),
       []

@@ -38,7 +38,7 @@ test.serial('a sender waits for a slow reader, buffers stay small, and nothing i
     }
     await stream.close()
   })()
-  // The sender has stopped if the number is the same after a hundred turns of the event loop.
+  // The sender has stopped if the number is the same after a hundred iterations of the event loop.
   for (let before = -1; before !== sent; ) {
     before = sent
     for (let i = 0; i < 100; i++) await sleep(1)

@@ -41,8 +41,8 @@ async function joinedWithinAnHour(
   t.teardown(() => relays.close())
   for (let ms = 0; ms < HOUR_MS; ms += 1000) {
     mock.timers.tick(1000)
-    // What has joined meanwhile is told in later turns of the queue.
-    for (let turn = 0; turn < 5; turn++) await Promise.resolve()
+    // What has joined meanwhile is reported by later tasks of the queue.
+    for (let tick = 0; tick < 5; tick++) await Promise.resolve()
   }
   t.true(reviews > 50)
   return joined

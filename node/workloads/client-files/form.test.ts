@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test from 'ava'
 import { RefusedError } from '../base/api-errors.ts'
 import { readForm } from './form.ts'
@@ -66,7 +66,7 @@ test('a large file is read no faster than it is saved', async (t) => {
       chunks.push(chunk)
       saved += chunk.length
       mostAhead = Math.max(mostAhead, sent() - saved)
-      await turn()
+      await yieldToEventLoop()
     }
     return saved
   })
@@ -79,7 +79,7 @@ test('a form that is cut off anywhere is refused, and saving has ended by then',
   let saving = 0
   const save = async (content: AsyncIterable<Buffer>): Promise<number> => {
     saving += 1
-    await turn()
+    await yieldToEventLoop()
     return await sizeOf(content).finally(() => (saving -= 1))
   }
   for (let length = 0; length < bytes.lastIndexOf('--') + 2; length++) {

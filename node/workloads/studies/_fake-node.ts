@@ -1,4 +1,6 @@
-/** A node double with pretended jobs. Each job runs one step per turn of the event loop, on one of a few providers. */
+/**
+ * A node double with pretended jobs. Each job runs one step per iteration of the event loop, on one of a few providers.
+ */
 import { systemClock } from '../../core/clock.ts'
 import { EventLog, type LogEvent } from '../../core/events/events.ts'
 import type { JobSubmission, JobView } from '../../jobs/job.ts'

@@ -1,7 +1,7 @@
 import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test from 'ava'
 import { ensureOptuna } from './environment.ts'
 
@@ -22,7 +22,7 @@ test('a build that is cancelled leaves nothing behind', async (t) => {
   const needed = new AbortController()
   const made = ensureOptuna({ dataDir, python, onProgress: () => {}, signal: needed.signal })
   const building = (): string[] => globSync(join(dataDir, 'environments', '.building-*'))
-  while (building().length === 0) await turn()
+  while (building().length === 0) await yieldToEventLoop()
   needed.abort(new Error('stopped'))
   await t.throwsAsync(made, { message: 'stopped' })
   t.deepEqual(building(), [])

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { mock } from 'node:test'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { StudyRecord } from '../../../protocol/tune/study.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
@@ -146,7 +146,7 @@ test('a job that a killed node had submitted but not recorded is taken over, wit
   await first.begin(submission({ trials: 1 }))
   await until(first, ({ trials }) => trials[0]?.phase === 'running')
   await first.close()
-  while (node.log.recent().every(({ step }) => step !== 9)) await turn()
+  while (node.log.recent().every(({ step }) => step !== 9)) await yieldToEventLoop()
   const journal = join(dir, 'data', 'studies', 'digits', 'journal')
   const lines = readFileSync(journal, 'utf8').split('\n')
   writeFileSync(

@@ -1,7 +1,7 @@
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test from 'ava'
 import { isOver as hasEnded } from '../../../protocol/tune/trial-phases.ts'
 import { inspectArchive } from '../../files/archive/inspect.ts'
@@ -102,13 +102,13 @@ test('the reports of a job count even if it ends while they are still being read
   await until(first, ({ trials }) => trials[0]?.phase === 'running')
   await first.close()
   t.deepEqual((await first.view('digits')).trials[0]?.reports, [])
-  while (!has('job:progress', 9)) await turn()
+  while (!has('job:progress', 9)) await yieldToEventLoop()
   const read = node.history.bind(node)
   node.history = async (job) => {
     const history = await read(job)
     end.resolve()
-    while (!has('job:ended')) await turn()
-    await turn()
+    while (!has('job:ended')) await yieldToEventLoop()
+    await yieldToEventLoop()
     return history
   }
   const second = make()
@@ -130,7 +130,7 @@ test('closing a study waits for jobs that are being submitted, so that none is s
   const first = make()
   await first.begin(submission({ trials: 3 }))
   await asked.promise
-  void turn().then(taken.resolve)
+  void yieldToEventLoop().then(taken.resolve)
   await first.close()
   t.is(node.submitted.length, 3)
   const second = make()
@@ -157,7 +157,7 @@ test('a searcher gets every result once, also those that come while it starts', 
   await first.begin(submission())
   await until(first, () => node.running.length === 3)
   await first.close()
-  while (node.running.length > 0) await turn()
+  while (node.running.length > 0) await yieldToEventLoop()
   const started = Promise.withResolvers<void>()
   const received: number[] = []
   const second = make({

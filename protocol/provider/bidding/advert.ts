@@ -12,7 +12,7 @@ import { udpNotes } from '../../fit/udp.ts'
 import { POOL_NOTE } from '../../pool/types.ts'
 import { hoursNote } from '../hours.ts'
 import { freeUnits } from '../units.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { egressNote } from '../demands.ts'
 import type { WalletInfo } from '../../payment/policy.ts'
 import { listPrice } from '../price.ts'
@@ -24,28 +24,28 @@ export const ADVERT_TIMER = 'provider/advert'
 const MAX_NOTE_CHARS = 200
 
 /** Applies new settings. Publishes a new advert, or a tombstone if nothing is offered any more. */
-export function changeSettings(turn: Turn, settings: ProviderSettings): void {
-  const offered = turn.state.live.settings?.offering ?? false
-  turn.updateLive({ settings, announceMono: turn.at.monoMs })
-  if (settings.offering) return announce(turn)
-  turn.clearTimer(ADVERT_TIMER)
-  if (offered) advertise(turn, settings, 0)
+export function changeSettings(transition: Transition, settings: ProviderSettings): void {
+  const offered = transition.state.live.settings?.offering ?? false
+  transition.updateLive({ settings, announceMono: transition.at.monoMs })
+  if (settings.offering) return announce(transition)
+  transition.clearTimer(ADVERT_TIMER)
+  if (offered) advertise(transition, settings, 0)
 }
 
 /** The advert of a paid provider names its wallet's chain. */
-export function changeWallet(turn: Turn, wallet: WalletInfo | undefined): void {
-  const before = listPrice(turn.state.live).payment?.chain
-  turn.updateLive({ wallet })
-  if (listPrice(turn.state.live).payment?.chain !== before) announce(turn)
+export function changeWallet(transition: Transition, wallet: WalletInfo | undefined): void {
+  const before = listPrice(transition.state.live).payment?.chain
+  transition.updateLive({ wallet })
+  if (listPrice(transition.state.live).payment?.chain !== before) announce(transition)
 }
 
 /** Publishes an advert and starts the timer for the next one. */
-export function announce(turn: Turn): void {
-  const { settings, announceMono } = turn.state.live
+export function announce(transition: Transition): void {
+  const { settings, announceMono } = transition.state.live
   if (settings === undefined || !settings.offering) return
-  advertise(turn, settings, ADVERT_TTL_MS)
-  const eager = turn.at.monoMs - announceMono < ANNOUNCE_FOR_MS
-  turn.setTimer(ADVERT_TIMER, eager ? ANNOUNCE_EVERY_MS : ADVERT_TTL_MS / 2)
+  advertise(transition, settings, ADVERT_TTL_MS)
+  const eager = transition.at.monoMs - announceMono < ANNOUNCE_FOR_MS
+  transition.setTimer(ADVERT_TIMER, eager ? ANNOUNCE_EVERY_MS : ADVERT_TTL_MS / 2)
 }
 
 /** The advert note that tells users which GPUs are withheld, and why. */
@@ -55,8 +55,8 @@ function withheldNote({ withheld = [] }: ProviderSettings): Record<string, strin
 }
 
 /** The sequence number follows the wall clock, so it grows across restarts without being stored. */
-function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void {
-  const seq = Math.max(turn.state.live.advertSeq + 1, turn.at.wallMs)
+function advertise(transition: Transition, settings: ProviderSettings, ttlMs: number): void {
+  const seq = Math.max(transition.state.live.advertSeq + 1, transition.at.wallMs)
   const { name, region, units, diskMib, versions, addrs } = settings
   const notes = {
     ...settings.notes,
@@ -67,16 +67,16 @@ function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void 
     ...hoursNote(settings),
     ...(settings.pool && { [POOL_NOTE]: String(settings.pool.max) })
   }
-  const described = { name, region, units, diskMib, ...listPrice(turn.state.live), versions, addrs, notes }
-  turn.updateLive({ advertSeq: seq })
+  const described = { name, region, units, diskMib, ...listPrice(transition.state.live), versions, addrs, notes }
+  transition.updateLive({ advertSeq: seq })
   const advert = {
     type: 'resourceAdvert',
     seq,
     ...described,
-    freeUnits: freeUnits(turn, settings).length,
+    freeUnits: freeUnits(transition, settings).length,
     ttlMs
   } as const
-  turn.effects.push({ type: 'advertise', advert: fittedAdvert(advert) })
+  transition.effects.push({ type: 'advertise', advert: fittedAdvert(advert) })
 }
 
 /** Drops addresses, worst first, until the advert fits the size limit of DHT servers. */

@@ -11,7 +11,7 @@ import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
 import type { Attempt } from '../bids.ts'
 import { takesUnits } from '../lease-phases.ts'
 import type { Waiting } from '../queue-state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { rows } from '../units.ts'
 import { isSameJob, queueOf } from '../waiting.ts'
 import { isAhead, priorityOf } from './waiting-order.ts'
@@ -26,22 +26,22 @@ interface Queued extends Waiting {
 
 /** Returns a predicate that is true if a job must wait even though a slot is free. */
 export function backfillRule(
-  turn: Turn,
+  transition: Transition,
   settings: ProviderSettings
 ): (asking: Attempt, needs: Requirements) => boolean {
-  const { waiting, reservations } = queueOf(turn)
+  const { waiting, reservations } = queueOf(transition)
   let queued: Queued[] | undefined
   return (asking, needs) => {
     if (sharedUnit(settings, needs) === undefined) return false
-    if (hasMostSlots(turn, asking)) return true
+    if (hasMostSlots(transition, asking)) return true
     if (reservations.some((reservation) => isSameJob(reservation, asking))) return false
-    queued ??= queuedJobs(turn, settings)
+    queued ??= queuedJobs(transition, settings)
     const own = waiting.find((entry) => isSameJob(entry, asking)) ?? { ...asking, needs, sinceMono: Infinity }
-    const priority = priorityOf(turn, own)
+    const priority = priorityOf(transition, own)
     const isLarger = ({ packed, cpus, memoryMib }: Requirements): boolean =>
       packed !== true || cpus > needs.cpus || memoryMib > needs.memoryMib
     return queued.some((other) => {
-      const isBefore = other.priority === priority && isAhead(turn, other, own)
+      const isBefore = other.priority === priority && isAhead(transition, other, own)
       // The larger job goes first. If it lost the strangers' lottery, the unit would have drained for nothing.
       if (other.fits) return isBefore && other.againMono === undefined && isLarger(other.needs)
       return (isBefore || other.priority > priority) && needs.termMs > other.passingTermMs
@@ -49,25 +49,27 @@ export function backfillRule(
   }
 }
 
-function hasMostSlots(turn: Turn, { requester }: Attempt): boolean {
-  if (requester === turn.options.self) return false
-  const own = rows(turn).filter(
+function hasMostSlots(transition: Transition, { requester }: Attempt): boolean {
+  if (requester === transition.options.self) return false
+  const own = rows(transition).filter(
     (row) => row.requester === requester && takesUnits(row.phase) && !row.grant.units.some(isGpu)
   )
   return own.length >= MAX_SLOTS_PER_REQUESTER
 }
 
-function queuedJobs(turn: Turn, settings: ProviderSettings): Queued[] {
-  const { waiting, reservations } = queueOf(turn)
-  const taken = takenUnits(turn, reservations)
+function queuedJobs(transition: Transition, settings: ProviderSettings): Queued[] {
+  const { waiting, reservations } = queueOf(transition)
+  const taken = takenUnits(transition, reservations)
   return waiting
-    .filter(({ askedMono }) => turn.at.monoMs - askedMono < WAITING_MS)
-    .filter((entry) => entry.needs.gpus === undefined && !(entry.needs.packed === true && hasMostSlots(turn, entry)))
+    .filter(({ askedMono }) => transition.at.monoMs - askedMono < WAITING_MS)
+    .filter(
+      (entry) => entry.needs.gpus === undefined && !(entry.needs.packed === true && hasMostSlots(transition, entry))
+    )
     .map((entry) => ({
       ...entry,
       fits: allocate(settings, entry.needs, taken) !== undefined,
-      priority: priorityOf(turn, entry),
-      passingTermMs: passingTermMs(turn, settings, entry)
+      priority: priorityOf(transition, entry),
+      passingTermMs: passingTermMs(transition, settings, entry)
     }))
 }
 
@@ -75,8 +77,8 @@ function queuedJobs(turn: Turn, settings: ProviderSettings): Queued[] {
  * While leases older than its queue entry block a job anyway, it may be overtaken by jobs whose terms are no longer
  * than theirs.
  */
-function passingTermMs(turn: Turn, settings: ProviderSettings, entry: Waiting): number {
-  const earlier = rows(turn).filter(
+function passingTermMs(transition: Transition, settings: ProviderSettings, entry: Waiting): number {
+  const earlier = rows(transition).filter(
     ({ phase, heldMono, grant }) => takesUnits(phase) && heldMono <= entry.sinceMono && !grant.units.some(isGpu)
   )
   const taken = earlier.flatMap(({ grant }) => grant.units)

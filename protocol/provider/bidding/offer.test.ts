@@ -65,7 +65,7 @@ test('with oneIn only some providers answer an offer by gossip; a direct offer a
   const silent = new Bench()
   const before = silent.state
   t.deepEqual(silent.hear(REQUESTER, some, 'gossip').effects, [])
-  t.is(silent.state, before, 'the state is unchanged, so a simulator may skip this turn')
+  t.is(silent.state, before, 'the state is unchanged, so a simulator may skip this transition')
   t.is(silent.hear(REQUESTER, offerOf(), 'gossip').sent('bid').length, 1)
   t.is(new Bench().hear(REQUESTER, some, 'direct').sent('bid').length, 1)
   const jobs = Array.from({ length: 200 }, (_, at) => named(`t-${at}`))

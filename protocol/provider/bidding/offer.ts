@@ -31,7 +31,7 @@ import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
 import type { LeaseRow } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { absenceFor, isOrphan, isPreemptibleBy, rows } from '../units.ts'
 import { dequeue } from '../waiting.ts'
 import { isOwnerOrFriend } from './waiting-order.ts'
@@ -61,58 +61,64 @@ const DISK_PER_ARCHIVE = 4
  * Answers an offer. Asked directly: with a Bid or a Refusal. By gossip: with a Bid, or not at all if the job does not
  * fit or other providers are selected to answer.
  */
-export function onJobOffer(turn: Turn, message: MessageOf<'jobOffer'>, via: 'gossip' | 'direct'): void {
+export function onJobOffer(transition: Transition, message: MessageOf<'jobOffer'>, via: 'gossip' | 'direct'): void {
   const { from, body } = message
-  if (via === 'gossip' && !answersTo(body)(turn.options.self)) return
-  if (via === 'direct') introduce(turn, from, body)
+  if (via === 'gossip' && !answersTo(body)(transition.options.self)) return
+  if (via === 'direct') introduce(transition, from, body)
   const asking = { requester: from, job: body.job, attempt: body.attempt }
-  const known = bidFor(turn.state.live.bids, asking)
-  if (known !== undefined && turn.at.monoMs - known.mono < BID_VALID_MS) {
-    if (via === 'direct') turn.send(from, known.bid)
+  const known = bidFor(transition.state.live.bids, asking)
+  if (known !== undefined && transition.at.monoMs - known.mono < BID_VALID_MS) {
+    if (via === 'direct') transition.send(from, known.bid)
     return
   }
-  const problem = requestProblem(turn, from, body)
-  if (problem === undefined) return makeBid(turn, asking, body, via)
+  const problem = requestProblem(transition, from, body)
+  if (problem === undefined) return makeBid(transition, asking, body, via)
   // The job may start here once its requester has a monthly limit, or this node can read its chain again.
   const mayStartLater = problem.field === 'currency' || problem.field === UNREADABLE_CHAIN_FIELD
-  const price = mayStartLater ? statedPrice(turn, from, body) : {}
-  if (via === 'direct') turn.send(from, refusal('jobOffer', body, { ...problem, ...price }))
+  const price = mayStartLater ? statedPrice(transition, from, body) : {}
+  if (via === 'direct') transition.send(from, refusal('jobOffer', body, { ...problem, ...price }))
 }
 
-function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
+function makeBid(transition: Transition, asking: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
   const { requester: from } = asking
-  const settings = turn.state.live.settings as ProviderSettings
+  const settings = transition.state.live.settings as ProviderSettings
   const select = (yields?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
-    unitsFor(turn, offered, asking, body.needs, yields)
-  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(turn, row, asking)
+    unitsFor(transition, offered, asking, body.needs, yields)
+  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, asking)
   // Prefer a free slot, which preempts no hold.
   const slot = body.needs.packed === true ? select() : undefined
   // Only an Award ends an orphaned lease, so a bid must come first.
-  const units = slot ?? select(isWeak) ?? select((row) => isWeak(row) || isOrphan(turn, row))
+  const units = slot ?? select(isWeak) ?? select((row) => isWeak(row) || isOrphan(transition, row))
   if (units === undefined) {
-    const busy = busyReason(turn, asking)
-    const queued = queueRefused(turn, asking, body, busy.retryAfterMs ?? 0, via)
+    const busy = busyReason(transition, asking)
+    const queued = queueRefused(transition, asking, body, busy.retryAfterMs ?? 0, via)
     if (via === 'gossip') return
     const isWaiting = select(isWeak, { ...settings, testing: [] }) !== undefined
-    const price = statedPrice(turn, from, body)
-    return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...queued, ...price }))
+    const price = statedPrice(transition, from, body)
+    return isWaiting ? undefined : transition.send(from, refusal('jobOffer', body, { ...busy, ...queued, ...price }))
   }
-  dequeue(turn, asking)
-  const notes = notesFor(turn.state.live.speeds, from, body.needs.family)
+  dequeue(transition, asking)
+  const notes = notesFor(transition.state.live.speeds, from, body.needs.family)
   // Speed notes reveal who has used this provider, so a stranger gets only those about its own program.
   const isOpen =
-    turn.options.edition !== 2 || isOwnerOrFriend(turn, from) || turn.reputation.accounts[from] !== undefined
+    transition.options.edition !== 2 ||
+    isOwnerOrFriend(transition, from) ||
+    transition.reputation.accounts[from] !== undefined
   const speeds = isOpen ? notes : notes.filter((note) => note.body.family === body.needs.family)
-  const transferBytesPerSecond = expectedRate(turn, from)
+  const transferBytesPerSecond = expectedRate(transition, from)
   const missing = imageBytes(settings, body.needs)
   const volumes = settings.heldVolumes?.[from]?.slice(0, MAX_VOLUMES_PER_REQUESTER)
-  const held = heldArchiveBytes(turn.state.live.archives ?? [], { ...asking, self: turn.options.self }, body.needs)
+  const held = heldArchiveBytes(
+    transition.state.live.archives ?? [],
+    { ...asking, self: transition.options.self },
+    body.needs
+  )
   const bid = {
     type: 'bid',
     job: body.job,
     attempt: body.attempt,
     units,
-    ...priceFor(turn, from, body.needs),
+    ...priceFor(transition, from, body.needs),
     // The units are ready, else the offer is refused as busy. Only a Python, an environment or an image may still be missing.
     startWaitMs: startWaitMs(settings, body.needs) + imageWaitMs(settings, body.needs, transferBytesPerSecond),
     transferBytesPerSecond,
@@ -123,7 +129,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     versions: body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions),
     addrs: settings.addrs,
     ...udpReport(settings),
-    ...absenceFor(turn, from),
+    ...absenceFor(transition, from),
     ...(volumes && { volumes }),
     ...(needsSplit(body.needs) && {
       dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),
@@ -133,34 +139,40 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     ...(speeds.length === 0 ? {} : { speeds }),
     ...(missing === 0 ? {} : { imageBytes: missing })
   } as const
-  turn.updateLive({ bids: withBid(turn.state.live.bids, { requester: from, bid, mono: turn.at.monoMs }) })
-  turn.send(from, bid)
+  transition.updateLive({
+    bids: withBid(transition.state.live.bids, { requester: from, bid, mono: transition.at.monoMs })
+  })
+  transition.send(from, bid)
 }
 
 /** The price for an answer that is not a bid, if the requester asks for it. */
-export function statedPrice(turn: Turn, requester: PeerId, { asksPrice, needs }: JobOffer): Pick<Refusal, 'price'> {
-  return asksPrice === true ? { price: priceFor(turn, requester, needs) } : {}
+export function statedPrice(
+  transition: Transition,
+  requester: PeerId,
+  { asksPrice, needs }: JobOffer
+): Pick<Refusal, 'price'> {
+  return asksPrice === true ? { price: priceFor(transition, requester, needs) } : {}
 }
 
 /**
  * The rate measured with this requester, else with the last one (usually this node's own connection is the limit), else
  * the assumed one.
  */
-function expectedRate({ state }: Turn, requester: PeerId): number {
+function expectedRate({ state }: Transition, requester: PeerId): number {
   const { rates } = state.live
   return rates[requester] ?? Object.values(rates).at(-1) ?? ASSUMED_BYTES_PER_SECOND
 }
 
 /** Why this provider refuses a job no matter how busy it is, or undefined. */
 export function requestProblem(
-  turn: Turn,
+  transition: Transition,
   from: PeerId,
   body: Pick<JobOffer, 'job' | 'trace' | 'needs'>
 ): RefusalReason | undefined {
-  const { settings } = turn.state.live
-  const own = jobIdOf(turn.options.hash, from, body.trace)
+  const { settings } = transition.state.live
+  const own = jobIdOf(transition.options.hash, from, body.trace)
   if (body.job !== own) {
-    turn.emitDropped('job', 'not the id that follows from requester and trace', { peer: from })
+    transition.emitDropped('job', 'not the id that follows from requester and trace', { peer: from })
     return { code: RefusalCode.badRequest, field: 'job', asked: body.job.slice(0, 64), have: own }
   }
   if (settings === undefined || !settings.offering) {
@@ -175,8 +187,8 @@ export function requestProblem(
   }
   return (
     needsProblem(settings, body.needs) ??
-    chargeProblem(turn, from, body.needs) ??
-    hoursProblem(settings, body.needs, turn.at.wallMs)
+    chargeProblem(transition, from, body.needs) ??
+    hoursProblem(settings, body.needs, transition.at.wallMs)
   )
 }
 
@@ -251,11 +263,11 @@ export function archiveProblem(settings: ProviderSettings, bytes: number): Refus
 }
 
 /** A refusal because the units are in use, with the time after which asking again may help. */
-export function busyReason(turn: Turn, asking: Attempt): RefusalReason {
-  const waits = rows(turn).flatMap((row) =>
-    takesUnits(row.phase) && !isPreemptibleBy(turn, row, asking) ? [remainingMs(turn, row)] : []
+export function busyReason(transition: Transition, asking: Attempt): RefusalReason {
+  const waits = rows(transition).flatMap((row) =>
+    takesUnits(row.phase) && !isPreemptibleBy(transition, row, asking) ? [remainingMs(transition, row)] : []
   )
-  const retryAfterMs = Math.min(MAX_BUSY_MS, ...waits, ...reservedMs(turn))
+  const retryAfterMs = Math.min(MAX_BUSY_MS, ...waits, ...reservedMs(transition))
   return { code: RefusalCode.busy, field: 'units', have: `${waits.length} in use`, retryAfterMs, final: false }
 }
 
@@ -263,8 +275,8 @@ export function busyReason(turn: Turn, asking: Attempt): RefusalReason {
  * Estimates the remaining time of a hold or lease. With no declared duration, the estimate is its age. For an overdue
  * lease it is the overrun so far, and for a stopping lease the time spent stopping.
  */
-function remainingMs(turn: Turn, row: LeaseRow): number {
-  const { monoMs } = turn.at
+function remainingMs(transition: Transition, row: LeaseRow): number {
+  const { monoMs } = transition.at
   const { durationMs } = row.needs
   const heldMs = monoMs - row.heldMono
   if (row.phase === LeasePhase.held) return Math.max(1, HOLD_TTL_MS - heldMs)

@@ -11,48 +11,54 @@ import { isSlow } from './slow.ts'
 import { TunnelPhase } from '../gang-phases.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import type { LeaseRow } from '../state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 /** The reason is truncated because several size-limited messages carry it. */
 const MAX_REASON_CHARS = 200
 
 /** Ends the attempt if a tunnel has been open for too long without a packet. Called every second. */
-export function checkTunnels(turn: Turn, row: LeaseRow): void {
+export function checkTunnels(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased) return
-  const { monoMs } = turn.at
-  const silent = Object.values(turn.member(row.lease).tunnels).find(({ peer, phase, initiate, openMono = monoMs }) => {
-    const usualMs = initiate ? TUNNEL_MS : RESPONDER_TUNNEL_MS
-    return phase === TunnelPhase.open && monoMs - openMono >= (isSlow(turn, row.lease, peer) ? LOST_ALL_MS : usualMs)
-  })
-  if (silent !== undefined) endUnreachable(turn, row, silent.peer, '')
+  const { monoMs } = transition.at
+  const silent = Object.values(transition.member(row.lease).tunnels).find(
+    ({ peer, phase, initiate, openMono = monoMs }) => {
+      const usualMs = initiate ? TUNNEL_MS : RESPONDER_TUNNEL_MS
+      return (
+        phase === TunnelPhase.open && monoMs - openMono >= (isSlow(transition, row.lease, peer) ? LOST_ALL_MS : usualMs)
+      )
+    }
+  )
+  if (silent !== undefined) endUnreachable(transition, row, silent.peer, '')
 }
 
 /** The node has no path left to try. */
-export function onTunnelFailed(turn: Turn, row: LeaseRow, report: Report & { type: 'tunnelFailed' }): void {
+export function onTunnelFailed(transition: Transition, row: LeaseRow, report: Report & { type: 'tunnelFailed' }): void {
   const { peer, reason } = report
-  const tunnel = turn.member(row.lease).tunnels[peer]
+  const tunnel = transition.member(row.lease).tunnels[peer]
   if (row.phase !== LeasePhase.leased || tunnel === undefined || tunnel.phase === TunnelPhase.up)
-    return turn.emitDropped('tunnelFailed', 'the tunnel is up or no longer needed', { peer, job: row.job })
-  endUnreachable(turn, row, peer, reason)
+    return transition.emitDropped('tunnelFailed', 'the tunnel is up or no longer needed', { peer, job: row.job })
+  endUnreachable(transition, row, peer, reason)
 }
 
 /** Restarts the tunnel timeouts after this process has stalled. */
-export function restartTunnelClocks(turn: Turn, lease: string): void {
-  const { tunnels } = turn.member(lease)
+export function restartTunnelClocks(transition: Transition, lease: string): void {
+  const { tunnels } = transition.member(lease)
   const waiting = Object.values(tunnels).filter(({ phase }) => phase === TunnelPhase.open)
   if (waiting.length === 0) return
-  const changed = Object.fromEntries(waiting.map((tunnel) => [tunnel.peer, { ...tunnel, openMono: turn.at.monoMs }]))
-  turn.updateMember(lease, { tunnels: { ...tunnels, ...changed } })
+  const changed = Object.fromEntries(
+    waiting.map((tunnel) => [tunnel.peer, { ...tunnel, openMono: transition.at.monoMs }])
+  )
+  transition.updateMember(lease, { tunnels: { ...tunnels, ...changed } })
 }
 
 /** Ends the lease because `peer` is unreachable. A remote lead learns of it from the LeaseEnd. */
-function endUnreachable(turn: Turn, row: LeaseRow, peer: PeerId, reason: string): void {
-  const { self } = turn.options
+function endUnreachable(transition: Transition, row: LeaseRow, peer: PeerId, reason: string): void {
+  const { self } = transition.options
   const cause = EndCause.notStarted
   const detail = describePair(row.commit, self, peer, reason.slice(0, MAX_REASON_CHARS))
-  const gang = turn.gang(row.lease)
-  if (gang !== undefined) failBeforeStart(turn, gang, { cause, detail, apart: peer }, self)
-  endLease(turn, row, cause, detail, { apart: peer })
+  const gang = transition.gang(row.lease)
+  if (gang !== undefined) failBeforeStart(transition, gang, { cause, detail, apart: peer }, self)
+  endLease(transition, row, cause, detail, { apart: peer })
 }
 
 /**

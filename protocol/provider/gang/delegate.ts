@@ -4,7 +4,7 @@ import { leaseOf } from '../lease/commit.ts'
 import { USAGE_TOLERANCE_MS } from '../../limits.ts'
 import type { LeaseRow } from '../state.ts'
 import { isLive, isRunning } from '../lease-phases.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { refusal } from '../../messages/make.ts'
 import { sendLatest } from './gang.ts'
 import { isKnownLost } from './losses.ts'
@@ -12,41 +12,50 @@ import { epochOf } from '../lease/mesh.ts'
 import { elapsedUnitMs } from '../units.ts'
 
 /** Signs a renewal for another member, for at most the time since Started that this member has counted itself. */
-export function onRenewAsk(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'renewAsk'>): void {
-  const { self } = turn.options
+export function onRenewAsk(
+  transition: Transition,
+  row: LeaseRow | undefined,
+  { from, body }: MessageOf<'renewAsk'>
+): void {
+  const { self } = transition.options
   if (row?.requester === self || from === self) return
   const about = { job: body.job, attempt: body.attempt }
   if (row === undefined || !isRunning(row.phase)) {
-    return turn.send(from, refusal('renewAsk', about, { code: RefusalCode.unknown, field: 'job' }))
+    return transition.send(from, refusal('renewAsk', about, { code: RefusalCode.unknown, field: 'job' }))
   }
   const member = row.commit?.members.find(({ peer }) => peer === from)
-  const isOut = member === undefined || isKnownLost(turn, row, from)
+  const isOut = member === undefined || isKnownLost(transition, row, from)
   const isPaid = member?.grant.body.payment !== undefined
   if (isOut || isPaid || !row.commit?.delegates.includes(self) || epochOf(row.commit, from) !== body.epoch) {
-    return turn.send(from, refusal('renewAsk', about, { code: RefusalCode.notMember, field: 'delegates' }))
+    return transition.send(from, refusal('renewAsk', about, { code: RefusalCode.notMember, field: 'delegates' }))
   }
   const units = member.grant.body.units.length
-  const elapsedMs = elapsedUnitMs(turn, row) / row.grant.units.length
+  const elapsedMs = elapsedUnitMs(transition, row) / row.grant.units.length
   const unitMs = Math.min(body.unitMs, Math.round(elapsedMs * units) + USAGE_TOLERANCE_MS * units)
-  const { signed } = turn.member(row.lease)
+  const { signed } = transition.member(row.lease)
   const number = (signed[from] ?? 0) + 1
-  turn.updateMember(row.lease, { signed: { ...signed, [from]: number } })
-  turn.send(from, { type: 'leaseRenew', ...about, epoch: body.epoch, number, unitMs })
-  turn.emit('lease:signed', row, { peer: from, unitMs })
+  transition.updateMember(row.lease, { signed: { ...signed, [from]: number } })
+  transition.send(from, { type: 'leaseRenew', ...about, epoch: body.epoch, number, unitMs })
+  transition.emit('lease:signed', row, { peer: from, unitMs })
 }
 
 /** Replies with the most advanced state known here: Result, Finish, Started, LeaseEnd or Lease. */
-export function onStatusAsk(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'statusAsk'>): void {
-  const { table } = turn.state
+export function onStatusAsk(
+  transition: Transition,
+  row: LeaseRow | undefined,
+  { from, body }: MessageOf<'statusAsk'>
+): void {
+  const { table } = transition.state
   const lease = `${body.job}/${body.attempt}`
-  const [gang, copy] = [turn.gang(lease), table.copies[lease]]
+  const [gang, copy] = [transition.gang(lease), table.copies[lease]]
   const requester = gang?.requester ?? copy?.requester ?? row?.requester
-  if (requester !== from) return turn.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
+  if (requester !== from)
+    return transition.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
   const result = gang?.result ?? copy?.result
-  if (result !== undefined) return turn.send(from, result)
-  if (gang !== undefined && (gang.outcome ?? gang.started) !== undefined) return sendLatest(turn, gang, from)
+  if (result !== undefined) return transition.send(from, result)
+  if (gang !== undefined && (gang.outcome ?? gang.started) !== undefined) return sendLatest(transition, gang, from)
   if (row === undefined) return
-  if (row.end !== undefined) return turn.send(from, row.end)
-  if (row.commit !== undefined && isLive(row.phase)) return turn.send(from, leaseOf(row))
-  turn.send(from, row.refusal ?? row.grant)
+  if (row.end !== undefined) return transition.send(from, row.end)
+  if (row.commit !== undefined && isLive(row.phase)) return transition.send(from, leaseOf(row))
+  transition.send(from, row.refusal ?? row.grant)
 }

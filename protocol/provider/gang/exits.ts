@@ -8,7 +8,7 @@ import type { Report } from '../../inputs.ts'
 import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isRunning } from '../lease-phases.ts'
-import { timerKey, type Turn } from '../turn.ts'
+import { timerKey, type Transition } from '../transition.ts'
 import { sendLatest, decideOutcome } from './gang.ts'
 import { inspectOrDecide } from './inspection.ts'
 import { isLost } from './losses.ts'
@@ -21,41 +21,41 @@ import { isOriginal } from '../../messages/roster.ts'
 /**
  * At any member but the lead: its own process has ended. This is journalled and then repeated to the lead until Finish.
  */
-export function onRankExited(turn: Turn, row: LeaseRow, report: Report & { type: 'programExited' }): void {
+export function onRankExited(transition: Transition, row: LeaseRow, report: Report & { type: 'programExited' }): void {
   if (row.commit?.perNode !== true || !isRunning(row.phase) || row.exited !== undefined) return
   const { lease, epoch } = row
-  const outcome = rankOutcome(turn.options.self, report.outcome)
-  turn.record({ type: 'provider/rankExited', lease, epoch, outcome })
+  const outcome = rankOutcome(transition.options.self, report.outcome)
+  transition.record({ type: 'provider/rankExited', lease, epoch, outcome })
   const { cause, exitCode } = outcome
-  turn.emit('program:exited', row, { exitCode, cause, rank: rankOf(row.commit, turn.options.self) })
-  sendExited(turn, lease)
+  transition.emit('program:exited', row, { exitCode, cause, rank: rankOf(row.commit, transition.options.self) })
+  sendExited(transition, lease)
 }
 
 /** Sends Exited and schedules its retransmission. */
-export function sendExited(turn: Turn, lease: string): void {
-  const row = turn.row(lease)
+export function sendExited(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
   if (row?.commit === undefined || row.exited === undefined || !isRunning(row.phase)) return
   const { job, attempt, epoch, exited } = row
-  const sync = row.needs.sync && { sync: syncOf(turn, lease) }
-  turn.send(row.commit.driver, { type: 'exited', job, attempt, epoch, outcome: exited, ...sync })
-  turn.scheduleRepeat(timerKey('exited', lease), BACKOFF_END_CAP_MS)
+  const sync = row.needs.sync && { sync: syncOf(transition, lease) }
+  transition.send(row.commit.driver, { type: 'exited', job, attempt, epoch, outcome: exited, ...sync })
+  transition.scheduleRepeat(timerKey('exited', lease), BACKOFF_END_CAP_MS)
 }
 
 /** At the lead: the process of a member has ended. After the outcome, the answer is Finish. */
-export function onExited(turn: Turn, gang: Gang, { from, body }: MessageOf<'exited'>): void {
+export function onExited(transition: Transition, gang: Gang, { from, body }: MessageOf<'exited'>): void {
   const isCurrentEpoch = body.epoch === epochOf(gang.commit, from)
-  if (!isCurrentEpoch || !gang.commit.perNode || gang.started === undefined || from === turn.options.self)
-    return turn.drop(from, body, 'not of a member’s own process under its epoch')
-  if (gang.phase !== GangPhase.running) return sendLatest(turn, gang, from)
-  if (body.sync !== undefined) noteSync(turn, gang.lease, from, body.sync)
-  recordExit(turn, gang, from, rankOutcome(from, body.outcome))
+  if (!isCurrentEpoch || !gang.commit.perNode || gang.started === undefined || from === transition.options.self)
+    return transition.drop(from, body, 'not of a member’s own process under its epoch')
+  if (gang.phase !== GangPhase.running) return sendLatest(transition, gang, from)
+  if (body.sync !== undefined) noteSync(transition, gang.lease, from, body.sync)
+  recordExit(transition, gang, from, rankOutcome(from, body.outcome))
 }
 
 /** Journals how a member's process ended. `settleExits` decides what follows from it. */
-export function recordExit(turn: Turn, gang: Gang, peer: PeerId, outcome: Outcome): void {
+export function recordExit(transition: Transition, gang: Gang, peer: PeerId, outcome: Outcome): void {
   if (exitsOf(gang).some((exit) => exit.peer === peer)) return
   const { lease, epoch } = gang
-  turn.record({ type: 'provider/gangExited', lease, epoch, peer, outcome, mono: turn.at.monoMs })
+  transition.record({ type: 'provider/gangExited', lease, epoch, peer, outcome, mono: transition.at.monoMs })
 }
 
 /**
@@ -63,18 +63,18 @@ export function recordExit(turn: Turn, gang: Gang, peer: PeerId, outcome: Outcom
  * member has been heard since. When a provider is lost, processes elsewhere fail before the loss is detected, and the
  * loss is the real cause.
  */
-export function settleExits(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
+export function settleExits(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.running || !gang.commit.perNode) return
   const exits = exitsOf(gang)
   const loss = killedStage(gang)
-  if (loss !== undefined) return decideOutcome(turn, gang, loss)
+  if (loss !== undefined) return decideOutcome(transition, gang, loss)
   const first = firstFailure(gang)
   const left = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
-  if (first === undefined) return left.length === 0 ? decideOutcome(turn, gang, allSucceeded(gang)) : undefined
-  const { heard } = turn.member(lease)
-  const isSilent = (peer: PeerId): boolean => peer !== turn.options.self && (heard[peer] ?? 0) <= first.mono
-  if (!left.some(({ peer }) => isSilent(peer))) inspectOrDecide(turn, gang, first.outcome)
+  if (first === undefined) return left.length === 0 ? decideOutcome(transition, gang, allSucceeded(gang)) : undefined
+  const { heard } = transition.member(lease)
+  const isSilent = (peer: PeerId): boolean => peer !== transition.options.self && (heard[peer] ?? 0) <= first.mono
+  if (!left.some(({ peer }) => isSilent(peer))) inspectOrDecide(transition, gang, first.outcome)
 }
 
 /**
@@ -100,24 +100,24 @@ export function firstFailure(gang: Gang): NonNullable<Gang['exits']>[number] | u
  * The last lines of a member's process: from its own report, else from what the lead has read of its log, else those of
  * the first failure.
  */
-export function lastLinesOf(turn: Turn, gang: Gang, peer: PeerId): string[] {
+export function lastLinesOf(transition: Transition, gang: Gang, peer: PeerId): string[] {
   const own = exitsOf(gang).find((exit) => exit.peer === peer)?.outcome.lastLines
-  return own ?? turn.member(gang.lease).lastLines[peer] ?? firstFailure(gang)?.outcome.lastLines ?? []
+  return own ?? transition.member(gang.lease).lastLines[peer] ?? firstFailure(gang)?.outcome.lastLines ?? []
 }
 
 /** At the lead: stores the last lines of another member's log, in case that member is lost. */
-export function onRankSaid(turn: Turn, row: LeaseRow, report: Report & { type: 'rankSaid' }): void {
-  const { lastLines: earlier } = turn.member(row.lease)
+export function onRankSaid(transition: Transition, row: LeaseRow, report: Report & { type: 'rankSaid' }): void {
+  const { lastLines: earlier } = transition.member(row.lease)
   const { lastLines } = truncated({ detail: '', lastLines: report.lastLines })
-  turn.updateMember(row.lease, { lastLines: { ...earlier, [report.peer]: lastLines } })
+  transition.updateMember(row.lease, { lastLines: { ...earlier, [report.peer]: lastLines } })
 }
 
 /** A member that has not confirmed Started long after the others. Its process will not start any more. */
-export function findNeverStarted(turn: Turn, gang: Gang): PeerId | undefined {
+export function findNeverStarted(transition: Transition, gang: Gang): PeerId | undefined {
   if (!gang.commit.perNode || gang.startedMono === undefined) return undefined
-  if (turn.at.monoMs - gang.startedMono <= RANK_START_MS) return undefined
-  const { confirmed } = turn.member(gang.lease)
-  const { self } = turn.options
+  if (transition.at.monoMs - gang.startedMono <= RANK_START_MS) return undefined
+  const { confirmed } = transition.member(gang.lease)
+  const { self } = transition.options
   const isLate = (peer: PeerId): boolean => peer !== self && !confirmed.includes(peer) && !isLost(gang, peer)
   return gang.commit.members.filter(isOriginal).find(({ peer }) => isLate(peer))?.peer
 }

@@ -15,7 +15,7 @@ import { endLease } from '../lease/ending.ts'
 import { dropHold } from '../lease/hold.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
-import { distinct, timerKey, type Turn } from '../turn.ts'
+import { distinct, timerKey, type Transition } from '../transition.ts'
 import { lastLinesOf, recordExit, truncated } from './exits.ts'
 import { decideOutcome, failBeforeStart } from './gang.ts'
 import { canContinueWithout, isLost, recordLoss } from './losses.ts'
@@ -28,27 +28,35 @@ import { unbilledUsage } from '../units.ts'
 import { dropsOut } from '../lease/drop-out.ts'
 
 /** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
-export function onFinish(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
-  if (row.commit === undefined || from !== row.commit.driver || from === turn.options.self) return
-  if (isLive(row.phase)) return endLease(turn, row, body.outcome.cause, body.outcome.detail, { afterLead: true })
-  if (row.phase === LeasePhase.ended && row.end !== undefined) turn.send(from, row.end)
+export function onFinish(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
+  if (row.commit === undefined || from !== row.commit.driver || from === transition.options.self) return
+  if (isLive(row.phase)) return endLease(transition, row, body.outcome.cause, body.outcome.detail, { afterLead: true })
+  if (row.phase === LeasePhase.ended && row.end !== undefined) transition.send(from, row.end)
 }
 
 /**
  * At the lead: a member's lease has ended, which is a loss if there is no outcome yet. If this peer is also the
  * requester, the requester state machine sends the acknowledgement.
  */
-export function onLeaseEnd(turn: Turn, gang: Gang, { from, body }: MessageOf<'leaseEnd'>): void {
-  if (body.epoch !== epochOf(gang.commit, from)) return turn.drop(from, body, 'another epoch')
+export function onLeaseEnd(transition: Transition, gang: Gang, { from, body }: MessageOf<'leaseEnd'>): void {
+  if (body.epoch !== epochOf(gang.commit, from)) return transition.drop(from, body, 'another epoch')
   const { job, attempt, lease, epoch } = gang
   const { cause, detail, output, apart } = body
   if (gang.ends[from] === undefined) {
     const why = cause === EndCause.outOfMemory ? { detail } : {}
-    turn.record({ type: 'provider/gangEnded', lease, epoch, peer: from, cause, ...why, ...(output ? { output } : {}) })
-    if (!isLost(gang, from)) onMemberLost(turn, gang, from, cause, detail, apart)
+    transition.record({
+      type: 'provider/gangEnded',
+      lease,
+      epoch,
+      peer: from,
+      cause,
+      ...why,
+      ...(output ? { output } : {})
+    })
+    if (!isLost(gang, from)) onMemberLost(transition, gang, from, cause, detail, apart)
   }
-  if (turn.options.self === gang.requester) return
-  turn.send(from, { type: 'leaseEndAck', job, attempt, epoch: body.epoch, signature: undefined, dispute: '' })
+  if (transition.options.self === gang.requester) return
+  transition.send(from, { type: 'leaseEndAck', job, attempt, epoch: body.epoch, signature: undefined, dispute: '' })
 }
 
 /**
@@ -56,15 +64,15 @@ export function onLeaseEnd(turn: Turn, gang: Gang, { from, body }: MessageOf<'le
  * unchanged: a failed runtime, a lack of memory, failed data sets, a stopped payment, and the term.
  */
 export function onMemberLost(
-  turn: Turn,
+  transition: Transition,
   gang: Gang,
   peer: PeerId,
   cause: EndCause,
   detail: string,
   apart?: PeerId
 ): void {
-  if (gang.started === undefined) return failBeforeStart(turn, gang, { cause, detail, apart }, peer)
-  if (canContinueWithout(turn, gang, peer, cause)) return recordLoss(turn, gang, peer, cause, detail)
+  if (gang.started === undefined) return failBeforeStart(transition, gang, { cause, detail, apart }, peer)
+  if (canContinueWithout(transition, gang, peer, cause)) return recordLoss(transition, gang, peer, cause, detail)
   const specificCauses: EndCause[] = [
     EndCause.runtimeFailed,
     EndCause.outOfMemory,
@@ -73,18 +81,18 @@ export function onMemberLost(
     EndCause.dataFailed
   ]
   const reportedCause = specificCauses.includes(cause) ? cause : EndCause.providerLost
-  const lastLines = lastLinesOf(turn, gang, peer)
-  decideOutcome(turn, gang, outcomeOf(reportedCause, detail || cause, peer, lastLines))
+  const lastLines = lastLinesOf(transition, gang, peer)
+  decideOutcome(transition, gang, outcomeOf(reportedCause, detail || cause, peer, lastLines))
 }
 
 /** At the lead: the program has ended. */
-export function onProgramExited(turn: Turn, gang: Gang, report: Report & { type: 'programExited' }): void {
+export function onProgramExited(transition: Transition, gang: Gang, report: Report & { type: 'programExited' }): void {
   if (gang.phase !== GangPhase.running) return
   const { cause, exitCode } = report.outcome
   const outcome = { ...report.outcome, ...truncated(report.outcome) }
-  turn.emit('program:exited', gang, { exitCode, cause, ...rankField(turn, gang.commit) })
-  if (gang.commit.perNode) recordExit(turn, gang, turn.options.self, outcome)
-  else inspectOrDecide(turn, gang, outcome)
+  transition.emit('program:exited', gang, { exitCode, cause, ...rankField(transition, gang.commit) })
+  if (gang.commit.perNode) recordExit(transition, gang, transition.options.self, outcome)
+  else inspectOrDecide(transition, gang, outcome)
 }
 
 /**
@@ -92,54 +100,54 @@ export function onProgramExited(turn: Turn, gang: Gang, report: Report & { type:
  * when the lead gets LeaseEnd. If preparation fails while the program runs (a tunnel, a full cache, Ray's start), it
  * counts as a failure of the runtime.
  */
-export function onWorkFailed(turn: Turn, row: LeaseRow, report: Report & { type: 'workFailed' }): void {
+export function onWorkFailed(transition: Transition, row: LeaseRow, report: Report & { type: 'workFailed' }): void {
   const isEarly = report.cause === EndCause.preparing || report.cause === EndCause.notStarted
   const late = isRunning(row.phase) && isEarly
   const cause = late ? EndCause.runtimeFailed : report.cause
   const { detail, lastLines } = truncated(report)
-  if (row.phase === LeasePhase.held) return dropHold(turn, row, RefusalCode.noRuntime, 'hold:released', detail)
+  if (row.phase === LeasePhase.held) return dropHold(transition, row, RefusalCode.noRuntime, 'hold:released', detail)
   if (!isLive(row.phase)) return
-  const gang = turn.gang(row.lease)
-  const { self } = turn.options
-  if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(turn, gang, { cause, detail, lastLines }, self)
-  else if (gang !== undefined && !dropsOut(turn, row, cause))
-    decideOutcome(turn, gang, outcomeOf(cause, detail, self, lastLines))
-  const used = report.unbilled === true ? unbilledUsage(turn, row) : undefined
-  endLease(turn, row, cause, detail, used === undefined ? {} : { used })
+  const gang = transition.gang(row.lease)
+  const { self } = transition.options
+  if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(transition, gang, { cause, detail, lastLines }, self)
+  else if (gang !== undefined && !dropsOut(transition, row, cause))
+    decideOutcome(transition, gang, outcomeOf(cause, detail, self, lastLines))
+  const used = report.unbilled === true ? unbilledUsage(transition, row) : undefined
+  endLease(transition, row, cause, detail, used === undefined ? {} : { used })
 }
 
 /**
  * After the outcome: ends the lead's own lease, and fetches the outputs once all members have ended or are given up.
  */
-export function settleFinish(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
+export function settleFinish(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.finishing || gang.outcome === undefined) return
-  const row = turn.row(lease)
-  if (row !== undefined && isLive(row.phase)) return endLease(turn, row, gang.outcome.cause, gang.outcome.detail)
-  const { stragglersOver, answered } = turn.member(lease)
-  const waiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(turn, gang, peer))
-  if (gang.ends[turn.options.self] === undefined || waiting) return
-  if (gang.started === undefined) return answered ? closeGang(turn, gang) : undefined
-  turn.record({ type: 'provider/gangKeeping', lease, epoch: gang.epoch })
-  keepOutputs(turn, lease)
+  const row = transition.row(lease)
+  if (row !== undefined && isLive(row.phase)) return endLease(transition, row, gang.outcome.cause, gang.outcome.detail)
+  const { stragglersOver, answered } = transition.member(lease)
+  const waiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(transition, gang, peer))
+  if (gang.ends[transition.options.self] === undefined || waiting) return
+  if (gang.started === undefined) return answered ? closeGang(transition, gang) : undefined
+  transition.record({ type: 'provider/gangKeeping', lease, epoch: gang.epoch })
+  keepOutputs(transition, lease)
 }
 
 /** Whether a LeaseEnd of this member may still come. A member that was lost by its silence is not waited for. */
-function isAwaited(turn: Turn, gang: Gang, peer: PeerId): boolean {
+function isAwaited(transition: Transition, gang: Gang, peer: PeerId): boolean {
   const lost = gang.outcome?.cause === EndCause.providerLost && gang.outcome.peer === peer
-  const isSilent = lost && turn.member(gang.lease).stopping !== peer
+  const isSilent = lost && transition.member(gang.lease).stopping !== peer
   return gang.ends[peer] === undefined && !isSilent && !isLost(gang, peer)
 }
 
 /** Fetches outputs and log to this disk, and again until they are reported as kept. Idempotent. */
-export function keepOutputs(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
+export function keepOutputs(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.keeping) return
   const { job, attempt, requester, log } = gang
   const outputs = outputsOf(gang)
   const from = distinct(outputs.map(({ peer }) => peer))
-  turn.effects.push({ type: 'keepOutputs', job, attempt, outputs, log, from, requester })
-  turn.setTimer(timerKey('gang', lease), REFETCH_MS)
+  transition.effects.push({ type: 'keepOutputs', job, attempt, outputs, log, from, requester })
+  transition.setTimer(timerKey('gang', lease), REFETCH_MS)
 }
 
 function outputsOf(gang: Gang): Output[] {
@@ -158,12 +166,12 @@ const NO_LOG: Blob = Object.freeze({ sha256: '', sizeBytes: 0 })
  * Sends the Result to the requester and the backup holder, once all available outputs are on this disk. It also lists
  * outputs that the lead could not fetch, because the requester may still get them from their members.
  */
-export function onKept(turn: Turn, gang: Gang): void {
+export function onKept(transition: Transition, gang: Gang): void {
   if (gang.phase !== GangPhase.keeping || gang.outcome === undefined) return
   const { lease, epoch, job, attempt, lastReport, scalars, sync } = gang
   const outcome = finalOutcome(gang, gang.outcome)
-  const copy = copyHolder(turn, gang)
-  const holders = [turn.options.self, ...(copy === undefined ? [] : [copy])]
+  const copy = copyHolder(transition, gang)
+  const holders = [transition.options.self, ...(copy === undefined ? [] : [copy])]
   const log = gang.log ?? NO_LOG
   const result = {
     type: 'result',
@@ -176,9 +184,9 @@ export function onKept(turn: Turn, gang: Gang): void {
     lastReport,
     ...(scalars && { scalars })
   } as const
-  turn.record({ type: 'provider/gangResult', lease, epoch, result: { ...result, ...(sync && { sync }) } })
-  turn.setTimer(timerKey('gang', lease), gang.commit.terms.retentionMs)
-  sendResult(turn, lease)
+  transition.record({ type: 'provider/gangResult', lease, epoch, result: { ...result, ...(sync && { sync }) } })
+  transition.setTimer(timerKey('gang', lease), gang.commit.terms.retentionMs)
+  sendResult(transition, lease)
 }
 
 /**
@@ -197,66 +205,70 @@ function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
 }
 
 /** The next surviving delegate, other than the requester, which needs no backup copy. */
-function copyHolder(turn: Turn, gang: Gang): PeerId | undefined {
-  const { self } = turn.options
+function copyHolder(transition: Transition, gang: Gang): PeerId | undefined {
+  const { self } = transition.options
   const isThere = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !isLost(gang, peer)
   return gang.commit.delegates.find((peer) => peer !== self && peer !== gang.requester && isThere(peer))
 }
 
 /** Sends the Result to those that have not acknowledged it. */
-export function sendResult(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
+export function sendResult(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.serving || gang.result === undefined) return
-  const waiting = resultReceivers(turn, gang).filter((peer) => !gang.acked.includes(peer))
-  for (const peer of waiting) turn.send(peer, gang.result)
-  if (waiting.length > 0) turn.scheduleRepeat(timerKey('result', lease), BACKOFF_END_CAP_MS)
+  const waiting = resultReceivers(transition, gang).filter((peer) => !gang.acked.includes(peer))
+  for (const peer of waiting) transition.send(peer, gang.result)
+  if (waiting.length > 0) transition.scheduleRepeat(timerKey('result', lease), BACKOFF_END_CAP_MS)
 }
 
-function resultReceivers(turn: Turn, gang: Gang): PeerId[] {
-  const copies = (gang.result?.holders ?? []).filter((peer) => peer !== turn.options.self)
+function resultReceivers(transition: Transition, gang: Gang): PeerId[] {
+  const copies = (gang.result?.holders ?? []).filter((peer) => peer !== transition.options.self)
   return distinct([gang.requester, ...copies])
 }
 
 /** The requester has everything, so neither the lead nor the holder of the copy needs to keep the files. */
-export function onResultAck(turn: Turn, gang: Gang, from: PeerId): void {
-  if (gang.phase !== GangPhase.serving || !resultReceivers(turn, gang).includes(from) || gang.acked.includes(from))
+export function onResultAck(transition: Transition, gang: Gang, from: PeerId): void {
+  if (
+    gang.phase !== GangPhase.serving ||
+    !resultReceivers(transition, gang).includes(from) ||
+    gang.acked.includes(from)
+  )
     return
   const { lease, epoch, job, attempt } = gang
-  turn.record({ type: 'provider/gangAcked', lease, epoch, peer: from })
+  transition.record({ type: 'provider/gangAcked', lease, epoch, peer: from })
   if (from !== gang.requester) return
-  for (const peer of resultReceivers(turn, gang)) {
-    if (peer !== gang.requester) turn.send(peer, { type: 'resultAck', job, attempt })
+  for (const peer of resultReceivers(transition, gang)) {
+    if (peer !== gang.requester) transition.send(peer, { type: 'resultAck', job, attempt })
   }
-  closeGang(turn, gang)
+  closeGang(transition, gang)
 }
 
 /** Stops all retransmissions. Late requests are still answered for `ANSWER_TTL_MS`. */
-export function closeGang(turn: Turn, gang: Gang): void {
+export function closeGang(transition: Transition, gang: Gang): void {
   const { lease, epoch, job, attempt } = gang
-  turn.record({ type: 'provider/gangClosed', lease, epoch })
-  turn.clearTimers(lease, 'finish', 'result')
-  turn.setTimer(timerKey('gang', lease), ANSWER_TTL_MS)
-  if (gang.started !== undefined) turn.effects.push({ type: 'dropOutputs', job, attempt })
-  turn.emit('gang:closed', gang, { cause: gang.outcome?.cause })
+  transition.record({ type: 'provider/gangClosed', lease, epoch })
+  transition.clearTimers(lease, 'finish', 'result')
+  transition.setTimer(timerKey('gang', lease), ANSWER_TTL_MS)
+  if (gang.started !== undefined) transition.effects.push({ type: 'dropOutputs', job, attempt })
+  transition.emit('gang:closed', gang, { cause: gang.outcome?.cause })
 }
 
 /** What happens when a phase of a gang lasts too long (`GANG_TRANSITIONS`). */
-export function onGangTimer(turn: Turn, gang: Gang): void {
+export function onGangTimer(transition: Transition, gang: Gang): void {
   const { lease, epoch, phase, commit } = gang
-  if (phase === GangPhase.finishing) return giveUpStragglers(turn, gang)
-  const old = turn.at.wallMs - (gang.outcomeAt ?? 0) > commit.terms.retentionMs
-  if (phase === GangPhase.serving || (phase === GangPhase.keeping && old)) return closeGang(turn, gang)
-  if (phase === GangPhase.keeping) return keepOutputs(turn, lease)
-  if (phase === GangPhase.closed) turn.record({ type: 'provider/gangForgotten', lease, epoch })
+  if (phase === GangPhase.finishing) return giveUpStragglers(transition, gang)
+  const old = transition.at.wallMs - (gang.outcomeAt ?? 0) > commit.terms.retentionMs
+  if (phase === GangPhase.serving || (phase === GangPhase.keeping && old)) return closeGang(transition, gang)
+  if (phase === GangPhase.keeping) return keepOutputs(transition, lease)
+  if (phase === GangPhase.closed) transition.record({ type: 'provider/gangForgotten', lease, epoch })
 }
 
 /**
  * At the first call, stops waiting for members. At the second one, an attempt that never started stops waiting for its
  * requester's answer.
  */
-function giveUpStragglers(turn: Turn, gang: Gang): void {
-  if (turn.member(gang.lease).stragglersOver) return closeGang(turn, gang)
-  if (isSomebodyPacking(turn, gang)) return turn.setTimer(timerKey('gang', gang.lease), LOST_MS)
-  turn.updateMember(gang.lease, { stragglersOver: true })
-  turn.setTimer(timerKey('gang', gang.lease), gang.commit.terms.retentionMs)
+function giveUpStragglers(transition: Transition, gang: Gang): void {
+  if (transition.member(gang.lease).stragglersOver) return closeGang(transition, gang)
+  if (isSomebodyPacking(transition, gang)) return transition.setTimer(timerKey('gang', gang.lease), LOST_MS)
+  transition.updateMember(gang.lease, { stragglersOver: true })
+  transition.setTimer(timerKey('gang', gang.lease), gang.commit.terms.retentionMs)
 }

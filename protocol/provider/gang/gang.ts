@@ -4,7 +4,7 @@ import { BACKOFF_END_CAP_MS, STRAGGLERS_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
 import type { Gang } from '../state.ts'
 import { isLive } from '../lease-phases.ts'
-import { distinct, timerKey, type Turn } from '../turn.ts'
+import { distinct, timerKey, type Transition } from '../transition.ts'
 import { rankField, startRank } from '../lease/ranks.ts'
 import { isLost, sendMemberList } from './losses.ts'
 import { epochOf } from '../lease/mesh.ts'
@@ -15,79 +15,87 @@ import { syncField } from '../lease/sync.ts'
 import { isReplacement } from '../../messages/roster.ts'
 
 /** Journals a member's Ready. A late one is answered with what was decided since. */
-export function onReady(turn: Turn, gang: Gang, { from, body }: MessageOf<'ready'>): void {
+export function onReady(transition: Transition, gang: Gang, { from, body }: MessageOf<'ready'>): void {
   const isLeased = isReplacement(gang.commit, from) || isLeaseOf(gang, from, body.lease)
   if (body.epoch !== epochOf(gang.commit, from) || !isLeased)
-    return turn.drop(from, body, 'not a member’s lease under this Commit')
-  if (gang.phase !== GangPhase.forming) return sendStatusOrMemberList(turn, gang, from)
+    return transition.drop(from, body, 'not a member’s lease under this Commit')
+  if (gang.phase !== GangPhase.forming) return sendStatusOrMemberList(transition, gang, from)
   if (gang.readys[from] !== undefined) return
-  turn.record({ type: 'provider/gangReady', lease: gang.lease, epoch: gang.epoch, peer: from, ready: body.lease })
+  transition.record({ type: 'provider/gangReady', lease: gang.lease, epoch: gang.epoch, peer: from, ready: body.lease })
 }
 
 /** How long a failed program's sandbox is kept. 0 with `--no-attach`, because nobody could inspect it. */
-export function inspectionMs({ state }: Turn, { commit }: Gang): number {
+export function inspectionMs({ state }: Transition, { commit }: Gang): number {
   return state.live.settings?.attach === false ? 0 : (commit.terms.holdMs ?? 0)
 }
 
 /** Sends Finish if there is an outcome, else Started. */
-export function sendLatest(turn: Turn, gang: Gang, to: PeerId): void {
+export function sendLatest(transition: Transition, gang: Gang, to: PeerId): void {
   const { job, attempt, outcome, started } = gang
-  if (outcome !== undefined) return turn.send(to, { type: 'finish', job, attempt, outcome })
-  const holdMs = inspectionMs(turn, gang)
+  if (outcome !== undefined) return transition.send(to, { type: 'finish', job, attempt, outcome })
+  const holdMs = inspectionMs(transition, gang)
   const more = holdMs > 0 ? { holdMs } : {}
-  if (started !== undefined) turn.send(to, { type: 'started', job, attempt, leases: started, ...more })
+  if (started !== undefined) transition.send(to, { type: 'started', job, attempt, leases: started, ...more })
 }
 
 /** Sends a member what it needs to know now: the member list if it is lost, else Started or Finish. */
-export function sendStatusOrMemberList(turn: Turn, gang: Gang, to: PeerId): void {
-  if (gang.outcome === undefined && isLost(gang, to)) sendMemberList(turn, gang, to)
-  else sendLatest(turn, gang, to)
+export function sendStatusOrMemberList(transition: Transition, gang: Gang, to: PeerId): void {
+  if (gang.outcome === undefined && isLost(gang, to)) sendMemberList(transition, gang, to)
+  else sendLatest(transition, gang, to)
 }
 
 /** Once all Readys are there: journals Started, sends it, and starts the program, once (I7). */
-export function settleStart(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
-  const row = turn.row(lease)
+export function settleStart(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
+  const row = transition.row(lease)
   if (gang?.phase !== GangPhase.forming || row === undefined || !isLive(row.phase)) return
   const leases = gang.commit.members.flatMap(({ peer }) => gang.readys[peer] ?? [])
   if (leases.length < gang.commit.members.length) return
   const { epoch, commit } = gang
-  turn.record({ type: 'provider/gangStarted', lease, epoch, leases, mono: turn.at.monoMs, wall: turn.at.wallMs })
-  sendStarted(turn, lease)
-  if (commit.perNode) startRank(turn, gang, commit)
-  else turn.effects.push({ type: 'startProgram', lease, epoch, command: commit.command, requester: gang.requester })
-  turn.emit('program:started', gang, { members: leases.length, ...rankField(turn, commit) })
-  startRunningTimers(turn, row)
+  transition.record({
+    type: 'provider/gangStarted',
+    lease,
+    epoch,
+    leases,
+    mono: transition.at.monoMs,
+    wall: transition.at.wallMs
+  })
+  sendStarted(transition, lease)
+  if (commit.perNode) startRank(transition, gang, commit)
+  else
+    transition.effects.push({ type: 'startProgram', lease, epoch, command: commit.command, requester: gang.requester })
+  transition.emit('program:started', gang, { members: leases.length, ...rankField(transition, commit) })
+  startRunningTimers(transition, row)
 }
 
 /** Sends Started to those that have not confirmed it. If this peer is the requester too, it sends one to itself. */
-export function sendStarted(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
+export function sendStarted(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.running || gang.started === undefined) return
-  const { confirmed } = turn.member(lease)
+  const { confirmed } = transition.member(lease)
   const knows = (peer: PeerId): boolean => confirmed.includes(peer) || (isLost(gang, peer) && peer !== gang.requester)
-  const waiting = recipients(turn, gang).filter((peer) => !knows(peer))
-  for (const peer of waiting) sendLatest(turn, gang, peer)
-  if (waiting.length > 0) turn.scheduleRepeat(timerKey('started', lease))
+  const waiting = recipients(transition, gang).filter((peer) => !knows(peer))
+  for (const peer of waiting) sendLatest(transition, gang, peer)
+  if (waiting.length > 0) transition.scheduleRepeat(timerKey('started', lease))
 }
 
 /** All other members and the requester, each once. The lead itself is only included as the requester. */
-function recipients(turn: Turn, gang: Gang): PeerId[] {
-  const others = gang.commit.members.map(({ peer }) => peer).filter((peer) => peer !== turn.options.self)
+function recipients(transition: Transition, gang: Gang): PeerId[] {
+  const others = gang.commit.members.map(({ peer }) => peer).filter((peer) => peer !== transition.options.self)
   return distinct([...others, gang.requester])
 }
 
 /** A member wants to cancel its Ready. Before Started the lead agrees; after it, it answers with what was decided. */
-export function onWithdraw(turn: Turn, gang: Gang, { from, body }: MessageOf<'withdraw'>): void {
-  if (body.epoch !== epochOf(gang.commit, from)) return turn.drop(from, body, 'another epoch')
-  if (gang.started !== undefined) return sendStatusOrMemberList(turn, gang, from)
-  endUnstarted(turn, gang, 'a member withdrew at its phase timeout', firstUnready(gang) ?? from)
-  turn.send(from, { type: 'withdrawn', job: gang.job, attempt: gang.attempt })
+export function onWithdraw(transition: Transition, gang: Gang, { from, body }: MessageOf<'withdraw'>): void {
+  if (body.epoch !== epochOf(gang.commit, from)) return transition.drop(from, body, 'another epoch')
+  if (gang.started !== undefined) return sendStatusOrMemberList(transition, gang, from)
+  endUnstarted(transition, gang, 'a member withdrew at its phase timeout', firstUnready(gang) ?? from)
+  transition.send(from, { type: 'withdrawn', job: gang.job, attempt: gang.attempt })
 }
 
 /** Ends the attempt without a start. `peer` is the provider that the requester shall exclude. */
-export function endUnstarted(turn: Turn, gang: Gang, detail: string, peer: PeerId): void {
-  decideOutcome(turn, gang, outcomeOf(EndCause.notStarted, detail, peer))
+export function endUnstarted(transition: Transition, gang: Gang, detail: string, peer: PeerId): void {
+  decideOutcome(transition, gang, outcomeOf(EndCause.notStarted, detail, peer))
 }
 
 export interface FailedStart {
@@ -102,14 +110,14 @@ export interface FailedStart {
  * A member failed before the start. A failure of the job's own environment or data keeps its cause, because another
  * attempt would fail in the same way.
  */
-export function failBeforeStart(turn: Turn, gang: Gang, failed: FailedStart, peer: PeerId): void {
+export function failBeforeStart(transition: Transition, gang: Gang, failed: FailedStart, peer: PeerId): void {
   const { cause, detail, lastLines = [], apart } = failed
   const jobFaults: EndCause[] = [EndCause.environmentFailed, EndCause.dataFailed]
   const outcome = jobFaults.includes(cause)
     ? outcomeOf(cause, detail, peer, lastLines)
     : outcomeOf(EndCause.notStarted, detail || cause, peer, lastLines)
   const isPair = apart !== undefined && apart !== peer && epochOf(gang.commit, apart) !== undefined
-  decideOutcome(turn, gang, { ...outcome, ...(isPair ? { apart } : {}) })
+  decideOutcome(transition, gang, { ...outcome, ...(isPair ? { apart } : {}) })
 }
 
 /** The first member whose Ready is missing. */
@@ -121,53 +129,53 @@ export function firstUnready(gang: Gang): PeerId | undefined {
  * Journals the outcome, once. A failure under inspection overrides `given`. Finish is then retransmitted until every
  * member has ended and the requester has answered.
  */
-export function decideOutcome(turn: Turn, gang: Gang, given: Outcome): void {
+export function decideOutcome(transition: Transition, gang: Gang, given: Outcome): void {
   if (gang.outcome !== undefined) return
   const { lease, epoch } = gang
   const outcome = gang.held?.outcome ?? given
-  const { lastReport, scalars } = turn.member(lease)
-  turn.record({
+  const { lastReport, scalars } = transition.member(lease)
+  transition.record({
     type: 'provider/gangOutcome',
     lease,
     epoch,
     outcome,
     lastReport,
     ...(scalars && { scalars }),
-    ...syncField(turn, gang),
-    wall: turn.at.wallMs
+    ...syncField(transition, gang),
+    wall: transition.at.wallMs
   })
-  turn.clearTimers(lease, 'started', 'members', 'inspection')
-  turn.setTimer(timerKey('gang', lease), STRAGGLERS_MS + graceMs(gang.commit, outcome.cause))
-  turn.updateMember(lease, { answered: false })
-  turn.emit('gang:decided', gang, { cause: outcome.cause, peer: outcome.peer, detail: outcome.detail })
-  if (gang.startedMono !== undefined && turn.member(lease).joinedMono !== undefined)
-    turn.span(gang, 'driver', gang.startedMono)
-  sendFinish(turn, lease)
+  transition.clearTimers(lease, 'started', 'members', 'inspection')
+  transition.setTimer(timerKey('gang', lease), STRAGGLERS_MS + graceMs(gang.commit, outcome.cause))
+  transition.updateMember(lease, { answered: false })
+  transition.emit('gang:decided', gang, { cause: outcome.cause, peer: outcome.peer, detail: outcome.detail })
+  if (gang.startedMono !== undefined && transition.member(lease).joinedMono !== undefined)
+    transition.span(gang, 'driver', gang.startedMono)
+  sendFinish(transition, lease)
 }
 
 /** Sends Finish to members that have not ended, and to the requester until it answers or there is a Result for it. */
-export function sendFinish(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
+export function sendFinish(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
   if (gang?.outcome === undefined || gang.phase === GangPhase.closed) return
-  const { answered } = turn.member(lease)
+  const { answered } = transition.member(lease)
   const isRequesterInformed = answered || gang.result !== undefined
-  const waiting = recipients(turn, gang).filter((peer) => {
-    const member = epochOf(gang.commit, peer) !== undefined && peer !== turn.options.self
+  const waiting = recipients(transition, gang).filter((peer) => {
+    const member = epochOf(gang.commit, peer) !== undefined && peer !== transition.options.self
     return (member && gang.ends[peer] === undefined) || (peer === gang.requester && !isRequesterInformed)
   })
-  for (const peer of waiting) sendLatest(turn, gang, peer)
-  if (waiting.length > 0) turn.scheduleRepeat(timerKey('finish', lease), BACKOFF_END_CAP_MS)
+  for (const peer of waiting) sendLatest(transition, gang, peer)
+  if (waiting.length > 0) transition.scheduleRepeat(timerKey('finish', lease), BACKOFF_END_CAP_MS)
 }
 
 /** Ends the attempt if the lead's lease ended first: its work failed, its term expired or its provider stopped. */
-export function settleOutcome(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
-  const row = turn.row(lease)
+export function settleOutcome(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
+  const row = transition.row(lease)
   if (gang === undefined || gang.outcome !== undefined || (row !== undefined && isLive(row.phase))) return
-  const { self } = turn.options
+  const { self } = transition.options
   const detail = row?.ending?.detail ?? 'the driver’s member lost its lease'
-  if (gang.started === undefined) return endUnstarted(turn, gang, detail, self)
-  decideOutcome(turn, gang, outcomeOf(leadCause(row?.ending?.cause), detail, self))
+  if (gang.started === undefined) return endUnstarted(transition, gang, detail, self)
+  decideOutcome(transition, gang, outcomeOf(leadCause(row?.ending?.cause), detail, self))
 }
 
 /** Specific causes are kept. Any other, such as a provider's stop or restart, counts as the loss of the lead. */

@@ -6,7 +6,7 @@ import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_M
 import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { LeasePhase } from '../lease-phases.ts'
-import { timerKey, type Turn } from '../turn.ts'
+import { timerKey, type Transition } from '../transition.ts'
 import { checkTunnels, restartTunnelClocks } from './apart.ts'
 import { findNeverStarted } from './exits.ts'
 import { onMemberLost } from './finish.ts'
@@ -25,107 +25,107 @@ import { sendSyncStatus } from '../lease/sync.ts'
 const SYNC_EVERY_BEATS = 5
 
 /** Sends one round of heartbeats. Then the lead checks for silent members, and every member checks its tunnels. */
-export function onHeartbeatTimer(turn: Turn, row: LeaseRow): void {
+export function onHeartbeatTimer(transition: Transition, row: LeaseRow): void {
   const { lease, commit } = row
   if (commit === undefined || row.phase === LeasePhase.ended) return
-  const { beats, beatMono } = turn.member(lease)
-  const { monoMs } = turn.at
+  const { beats, beatMono } = transition.member(lease)
+  const { monoMs } = transition.at
   const stalled = monoMs - beatMono > STALLED_MS
   const started = row.startedMono !== undefined
-  turn.updateMember(lease, { beatMono: monoMs, beats: started ? beats + 1 : 0 })
+  transition.updateMember(lease, { beatMono: monoMs, beats: started ? beats + 1 : 0 })
   if (stalled) {
-    restartSilence(turn, lease)
-    restartTunnelClocks(turn, lease)
+    restartSilence(transition, lease)
+    restartTunnelClocks(transition, lease)
   }
-  const isLead = commit.driver === turn.options.self
-  const isInspected = turn.gang(lease)?.held !== undefined
+  const isLead = commit.driver === transition.options.self
+  const isInspected = transition.gang(lease)?.held !== undefined
   const toRequester = started
     ? beats % 2 === 1 || isInspected
-    : isLead && preparingField(turn, row).preparing !== undefined
-  for (const peer of heartbeatTargets(turn, row, toRequester)) sendHeartbeat(turn, row, peer)
-  if (beats % SYNC_EVERY_BEATS === 1) sendSyncStatus(turn, row)
-  turn.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
-  const gang = turn.gang(lease)
-  if (gang !== undefined && gang.outcome === undefined) checkSilence(turn, gang)
-  checkTunnels(turn, turn.row(lease) ?? row)
+    : isLead && preparingField(transition, row).preparing !== undefined
+  for (const peer of heartbeatTargets(transition, row, toRequester)) sendHeartbeat(transition, row, peer)
+  if (beats % SYNC_EVERY_BEATS === 1) sendSyncStatus(transition, row)
+  transition.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
+  const gang = transition.gang(lease)
+  if (gang !== undefined && gang.outcome === undefined) checkSilence(transition, gang)
+  checkTunnels(transition, transition.row(lease) ?? row)
 }
 
 /**
  * The lead sends to all remaining members, and they send to the lead. After Started, every second heartbeat also goes
  * to the requester. Before that, only the lead sends to it, while an environment is being built.
  */
-function heartbeatTargets(turn: Turn, row: LeaseRow, toRequester: boolean): PeerId[] {
-  const { self } = turn.options
+function heartbeatTargets(transition: Transition, row: LeaseRow, toRequester: boolean): PeerId[] {
+  const { self } = transition.options
   const { driver = self, members = [] } = row.commit ?? {}
-  const gang = turn.gang(row.lease)
+  const gang = transition.gang(row.lease)
   const others = members.map(({ peer }) => peer).filter((peer) => peer !== self && !(gang && isLost(gang, peer)))
   const mesh = driver === self ? others : [driver]
   return [...new Set(toRequester ? [...mesh, row.requester] : mesh)]
 }
 
 /** A `count` of 0 means that this member has not started yet. Only a higher one confirms Started. */
-function sendHeartbeat(turn: Turn, row: LeaseRow, to: PeerId): void {
+function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void {
   const { job, attempt, epoch } = row
-  const { beats: count, stored } = turn.member(row.lease)
-  const more = { ...(stored === undefined ? {} : { stored }), ...preparingField(turn, row) }
-  const { settings } = turn.state.live
+  const { beats: count, stored } = transition.member(row.lease)
+  const more = { ...(stored === undefined ? {} : { stored }), ...preparingField(transition, row) }
+  const { settings } = transition.state.live
   const ofRequester =
     to !== row.requester
       ? {}
       : {
-          ...inspectionField(turn, row),
-          ...hearsLeadField(turn, row),
-          ...(settings && leavingField(settings, turn.at.wallMs))
+          ...inspectionField(transition, row),
+          ...hearsLeadField(transition, row),
+          ...(settings && leavingField(settings, transition.at.wallMs))
         }
-  const ofLead = to === row.commit?.driver && stopsAllRanks(turn, row) ? ({ stopping: true } as const) : {}
-  turn.send(to, { type: 'heartbeat', job, attempt, epoch, count, ...more, ...ofRequester, ...ofLead })
+  const ofLead = to === row.commit?.driver && stopsAllRanks(transition, row) ? ({ stopping: true } as const) : {}
+  transition.send(to, { type: 'heartbeat', job, attempt, epoch, count, ...more, ...ofRequester, ...ofLead })
 }
 
 /** The other ranks need their SIGTERM now. After this rank's exit they would fail in their next collective. */
-export function announceStop(turn: Turn, lease: string): void {
-  const row = turn.row(lease)
-  if (row?.commit !== undefined && stopsAllRanks(turn, row)) sendHeartbeat(turn, row, row.commit.driver)
+export function announceStop(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
+  if (row?.commit !== undefined && stopsAllRanks(transition, row)) sendHeartbeat(transition, row, row.commit.driver)
 }
 
-function stopsAllRanks(turn: Turn, row: LeaseRow): boolean {
+function stopsAllRanks(transition: Transition, row: LeaseRow): boolean {
   const { commit, ending } = row
-  if (commit?.perNode !== true || commit.driver === turn.options.self || ending?.usage === undefined) return false
-  return ending.cause === EndCause.withdrawn && !isKilled(turn, row, ending.cause, false)
+  if (commit?.perNode !== true || commit.driver === transition.options.self || ending?.usage === undefined) return false
+  return ending.cause === EndCause.withdrawn && !isKilled(transition, row, ending.cause, false)
 }
 
-function onMemberStopping(turn: Turn, gang: Gang, peer: PeerId): void {
+function onMemberStopping(transition: Transition, gang: Gang, peer: PeerId): void {
   if (gang.phase !== GangPhase.running || isLost(gang, peer)) return
-  if (canContinueWithout(turn, gang, peer, EndCause.withdrawn)) return
-  turn.updateMember(gang.lease, { stopping: peer })
-  onMemberLost(turn, gang, peer, EndCause.withdrawn, 'the provider stopped')
+  if (canContinueWithout(transition, gang, peer, EndCause.withdrawn)) return
+  transition.updateMember(gang.lease, { stopping: peer })
+  onMemberLost(transition, gang, peer, EndCause.withdrawn, 'the provider stopped')
 }
 
 /** Vouches for the lead, whose link to the requester may be down while it keeps working. */
-function hearsLeadField(turn: Turn, { lease, commit }: LeaseRow): { hearsLead?: true } {
-  const { driver = turn.options.self } = commit ?? {}
-  const heardMonoMs = turn.member(lease).heard[driver]
-  const isHeard = heardMonoMs !== undefined && turn.at.monoMs - heardMonoMs <= LEAD_HEARD_MS
-  return driver !== turn.options.self && isHeard ? { hearsLead: true } : {}
+function hearsLeadField(transition: Transition, { lease, commit }: LeaseRow): { hearsLead?: true } {
+  const { driver = transition.options.self } = commit ?? {}
+  const heardMonoMs = transition.member(lease).heard[driver]
+  const isHeard = heardMonoMs !== undefined && transition.at.monoMs - heardMonoMs <= LEAD_HEARD_MS
+  return driver !== transition.options.self && isHeard ? { hearsLead: true } : {}
 }
 
-function checkSilence(turn: Turn, gang: Gang): void {
+function checkSilence(transition: Transition, gang: Gang): void {
   const { lease, commit, ends } = gang
-  const { self } = turn.options
+  const { self } = transition.options
   const others = commit.members
     .map(({ peer }) => peer)
     .filter((peer) => peer !== self && ends[peer] === undefined && !isLost(gang, peer))
-  const { heard, cutOff } = turn.member(lease)
-  const silence = (peer: PeerId): number => turn.at.monoMs - (heard[peer] ?? turn.at.monoMs)
+  const { heard, cutOff } = transition.member(lease)
+  const silence = (peer: PeerId): number => transition.at.monoMs - (heard[peer] ?? transition.at.monoMs)
   const limitMs = gang.started === undefined ? LOST_FORMING_MS : LOST_MS
-  const silent = others.filter((peer) => silence(peer) >= (isSlow(turn, lease, peer) ? LOST_ALL_MS : limitMs))
+  const silent = others.filter((peer) => silence(peer) >= (isSlow(transition, lease, peer) ? LOST_ALL_MS : limitMs))
   const allSilent = others.length > 1 && silent.length === others.length
-  if (allSilent !== cutOff) turn.updateMember(lease, { cutOff: allSilent })
-  if (cutOff && !allSilent) return restartSilence(turn, lease)
+  if (allSilent !== cutOff) transition.updateMember(lease, { cutOff: allSilent })
+  if (cutOff && !allSilent) return restartSilence(transition, lease)
   const [first] = silent
-  const late = findNeverStarted(turn, gang)
+  const late = findNeverStarted(transition, gang)
   if (late !== undefined)
     return onMemberLost(
-      turn,
+      transition,
       gang,
       late,
       EndCause.runtimeFailed,
@@ -133,16 +133,18 @@ function checkSilence(turn: Turn, gang: Gang): void {
     )
   if (first === undefined || (allSilent && silent.some((peer) => silence(peer) < LOST_ALL_MS))) return
   for (const peer of silent) {
-    const now = turn.gang(lease)
+    const now = transition.gang(lease)
     if (now === undefined || now.outcome !== undefined) return
-    onMemberLost(turn, now, peer, EndCause.providerLost, `silent for ${Math.round(silence(peer) / 1000)} s`)
+    onMemberLost(transition, now, peer, EndCause.providerLost, `silent for ${Math.round(silence(peer) / 1000)} s`)
   }
 }
 
 /** Restarts all silence timeouts, because this peer itself was cut off or stalled. */
-function restartSilence(turn: Turn, lease: string): void {
-  const { heard } = turn.member(lease)
-  turn.updateMember(lease, { heard: Object.fromEntries(Object.keys(heard).map((peer) => [peer, turn.at.monoMs])) })
+function restartSilence(transition: Transition, lease: string): void {
+  const { heard } = transition.member(lease)
+  transition.updateMember(lease, {
+    heard: Object.fromEntries(Object.keys(heard).map((peer) => [peer, transition.at.monoMs]))
+  })
 }
 
 /**
@@ -154,44 +156,44 @@ const AFTER_START: ReadonlySet<string> = new Set(['heartbeat', 'leaseRenew', 're
 /**
  * Records that a peer of this attempt was heard. Some messages of the requester also confirm Started or the outcome.
  */
-export function noteHeard(turn: Turn, row: LeaseRow, from: PeerId, type: string): void {
+export function noteHeard(transition: Transition, row: LeaseRow, from: PeerId, type: string): void {
   const { lease, commit, requester } = row
   if (from !== requester && epochOf(commit, from) === undefined) return
-  const gang = turn.gang(lease)
+  const gang = transition.gang(lease)
   // After the start this may be a late copy of an old message, and no sign of life. Heartbeats still arrive.
   if (type === 'ready' && gang?.started !== undefined) return
-  const { heard, confirmed, answered } = turn.member(lease)
-  turn.updateMember(lease, { heard: { ...heard, [from]: turn.at.monoMs } })
+  const { heard, confirmed, answered } = transition.member(lease)
+  transition.updateMember(lease, { heard: { ...heard, [from]: transition.at.monoMs } })
   if (from !== requester || gang === undefined) return
   const isMember = epochOf(commit, from) !== undefined
   const knows =
-    from !== turn.options.self &&
+    from !== transition.options.self &&
     !isMember &&
     gang.started !== undefined &&
     !confirmed.includes(from) &&
     AFTER_START.has(type)
-  if (knows) turn.updateMember(lease, { confirmed: [...confirmed, from] })
+  if (knows) transition.updateMember(lease, { confirmed: [...confirmed, from] })
   const answers = gang.outcome !== undefined && (type === 'release' || type === 'leaseEndAck' || type === 'resultAck')
-  if (answers && !answered) turn.updateMember(lease, { answered: true })
+  if (answers && !answered) transition.updateMember(lease, { answered: true })
 }
 
 /**
  * A heartbeat shows that a member is alive and whether it has started. It must carry the epoch of the member's grant.
  */
-export function onHeartbeat(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'heartbeat'>): void {
-  const gang = turn.gang(row.lease)
+export function onHeartbeat(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'heartbeat'>): void {
+  const gang = transition.gang(row.lease)
   const epoch = epochOf(row.commit, from)
   if (epoch !== undefined && epoch !== body.epoch && from !== row.requester)
-    return turn.drop(from, body, 'another epoch')
-  if (epoch === undefined && from !== row.requester) return turn.drop(from, body, 'not of this attempt')
-  if (from !== turn.options.self && epoch !== undefined) notePreparing(turn, row, body)
+    return transition.drop(from, body, 'another epoch')
+  if (epoch === undefined && from !== row.requester) return transition.drop(from, body, 'not of this attempt')
+  if (from !== transition.options.self && epoch !== undefined) notePreparing(transition, row, body)
   if (gang === undefined) return
-  const { confirmed } = turn.member(row.lease)
+  const { confirmed } = transition.member(row.lease)
   const confirms = body.count > 0 && gang.started !== undefined && !confirmed.includes(from)
-  if (confirms) turn.updateMember(row.lease, { confirmed: [...confirmed, from] })
-  if (body.stopping === true && epoch !== undefined) onMemberStopping(turn, gang, from)
+  if (confirms) transition.updateMember(row.lease, { confirmed: [...confirmed, from] })
+  if (body.stopping === true && epoch !== undefined) onMemberStopping(transition, gang, from)
   if (gang.outcome === undefined && isLost(gang, from) && from !== gang.requester)
-    return sendMemberList(turn, gang, from)
+    return sendMemberList(transition, gang, from)
   if (gang.phase === GangPhase.closed && gang.ends[from] === undefined && from !== gang.requester)
-    sendLatest(turn, gang, from)
+    sendLatest(transition, gang, from)
 }

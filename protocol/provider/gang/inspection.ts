@@ -7,7 +7,7 @@ import type { Heartbeat, Outcome } from '../../messages/messages.ts'
 import { EndCause } from '../../messages/messages.ts'
 import { decideOutcome, inspectionMs } from './gang.ts'
 import type { Gang, LeaseRow } from '../state.ts'
-import { timerKey, type Turn } from '../turn.ts'
+import { timerKey, type Transition } from '../transition.ts'
 
 /** Failures of the program itself, as opposed to the loss of a provider. */
 const FAILURES: ReadonlySet<EndCause> = new Set([EndCause.failed, EndCause.outOfMemory])
@@ -19,27 +19,27 @@ const TELL_AFTER_MS = 1
 const MAX_DETAIL_CHARS = 100
 
 /** The program has ended. If it failed and its sandbox is to be kept, the outcome waits. */
-export function inspectOrDecide(turn: Turn, gang: Gang, outcome: Outcome): void {
+export function inspectOrDecide(transition: Transition, gang: Gang, outcome: Outcome): void {
   if (gang.held !== undefined) return
-  const holdMs = inspectionMs(turn, gang)
-  if (holdMs <= 0 || !FAILURES.has(outcome.cause)) return decideOutcome(turn, gang, outcome)
+  const holdMs = inspectionMs(transition, gang)
+  if (holdMs <= 0 || !FAILURES.has(outcome.cause)) return decideOutcome(transition, gang, outcome)
   const { lease, epoch } = gang
-  turn.record({ type: 'provider/gangHeld', lease, epoch, outcome, mono: turn.at.monoMs })
-  turn.setTimer(timerKey('inspection', lease), holdMs)
-  turn.setTimer(timerKey('beat', lease), TELL_AFTER_MS)
-  turn.emit('program:held', gang, { cause: outcome.cause, peer: outcome.peer, holdMs })
+  transition.record({ type: 'provider/gangHeld', lease, epoch, outcome, mono: transition.at.monoMs })
+  transition.setTimer(timerKey('inspection', lease), holdMs)
+  transition.setTimer(timerKey('beat', lease), TELL_AFTER_MS)
+  transition.emit('program:held', gang, { cause: outcome.cause, peer: outcome.peer, holdMs })
 }
 
-export function onInspectionOver(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
-  if (gang?.held !== undefined) decideOutcome(turn, gang, gang.held.outcome)
+export function onInspectionOver(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
+  if (gang?.held !== undefined) decideOutcome(transition, gang, gang.held.outcome)
 }
 
 /** What the heartbeats of the lead say to the requester during an inspection. */
-export function inspectionField(turn: Turn, { lease }: LeaseRow): Pick<Heartbeat, 'held'> {
-  const gang = turn.gang(lease)
+export function inspectionField(transition: Transition, { lease }: LeaseRow): Pick<Heartbeat, 'held'> {
+  const gang = transition.gang(lease)
   if (gang?.held === undefined || gang.outcome !== undefined) return {}
   const { outcome, mono } = gang.held
-  const leftMs = Math.max(0, mono + (gang.commit.terms.holdMs ?? 0) - turn.at.monoMs)
+  const leftMs = Math.max(0, mono + (gang.commit.terms.holdMs ?? 0) - transition.at.monoMs)
   return { held: { outcome: { ...outcome, detail: outcome.detail.slice(0, MAX_DETAIL_CHARS), lastLines: [] }, leftMs } }
 }

@@ -8,7 +8,7 @@ import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages
 import { endLease } from '../lease/ending.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isLive } from '../lease-phases.ts'
-import { distinct, timerKey, type Turn } from '../turn.ts'
+import { distinct, timerKey, type Transition } from '../transition.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { signedUsage } from '../units.ts'
@@ -45,106 +45,107 @@ function remainingMembers(gang: Gang): PeerId[] {
 }
 
 /** Whether this member knows that another one is lost: as the lead, or from the latest list. */
-export function isKnownLost(turn: Turn, { lease }: LeaseRow, peer: PeerId): boolean {
-  const gang = turn.gang(lease)
-  return gang === undefined ? turn.member(lease).lost.includes(peer) : isLost(gang, peer)
+export function isKnownLost(transition: Transition, { lease }: LeaseRow, peer: PeerId): boolean {
+  const gang = transition.gang(lease)
+  return gang === undefined ? transition.member(lease).lost.includes(peer) : isLost(gang, peer)
 }
 
 /**
  * Whether the attempt can continue without this member. With `perNode` every process is needed, unless the training is
  * fault-tolerant. Inspecting a failed program needs only the lead and the member on which it failed.
  */
-export function canContinueWithout(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause): boolean {
+export function canContinueWithout(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause): boolean {
   const { minNodes, perNode, head } = gang.commit
   if (gang.held !== undefined)
-    return peer !== turn.options.self && peer !== gang.held.outcome.peer && !ATTEMPT_ENDS.has(cause)
-  const row = turn.row(gang.lease)
+    return peer !== transition.options.self && peer !== gang.held.outcome.peer && !ATTEMPT_ENDS.has(cause)
+  const row = transition.row(gang.lease)
   if (row?.resilient === true && gang.phase === GangPhase.running) {
     const isOwnEnd = cause === EndCause.released || !ATTEMPT_ENDS.has(cause) || isReplacement(gang.commit, peer)
-    return isOwnEnd && canSpare(presentMembers(turn, row), peer, minNodes)
+    return isOwnEnd && canSpare(presentMembers(transition, row), peer, minNodes)
   }
   if (minNodes < 1 || perNode || gang.phase !== GangPhase.running || ATTEMPT_ENDS.has(cause)) return false
-  if (peer === head || peer === turn.options.self) return false
+  if (peer === head || peer === transition.options.self) return false
   return remainingMembers(gang).filter((left) => left !== peer).length >= minNodes
 }
 
 /** Journals the loss of a member, and retransmits the new member list until all peers have echoed it. */
-export function recordLoss(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause, detail: string): void {
+export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause, detail: string): void {
   const { lease, epoch, commit } = gang
   const why = { peer, cause, detail: detail.slice(0, MAX_LOSS_CHARS) }
-  turn.record({ type: 'provider/gangMemberLost', lease, epoch, ...why })
-  closeTunnelTo(turn, lease, peer)
-  const now = turn.gang(lease) ?? gang
+  transition.record({ type: 'provider/gangMemberLost', lease, epoch, ...why })
+  closeTunnelTo(transition, lease, peer)
+  const now = transition.gang(lease) ?? gang
   const [left, nodes, fewest] = [remainingMembers(now).length, commit.members.length, commit.minNodes]
-  turn.emit('member:lost', gang, { ...why, left, nodes, fewest })
-  turn.clearTimers(lease, 'members')
-  sendMemberList(turn, now, peer)
-  repeatMemberList(turn, lease)
+  transition.emit('member:lost', gang, { ...why, left, nodes, fewest })
+  transition.clearTimers(lease, 'members')
+  sendMemberList(transition, now, peer)
+  repeatMemberList(transition, lease)
 }
 
 /**
  * Sends the list to the requester and remaining members that have not echoed it. Lost members get it only in reply to
  * their messages.
  */
-export function repeatMemberList(turn: Turn, lease: string): void {
-  const gang = turn.gang(lease)
+export function repeatMemberList(transition: Transition, lease: string): void {
+  const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.running || lossesOf(gang).length === 0) return
-  const { listed } = turn.member(lease)
-  const others = remainingMembers(gang).filter((peer) => peer !== turn.options.self)
+  const { listed } = transition.member(lease)
+  const others = remainingMembers(gang).filter((peer) => peer !== transition.options.self)
   const waiting = distinct([...others, gang.requester]).filter((peer) => (listed[peer] ?? 0) < lossesOf(gang).length)
-  for (const peer of waiting) sendMemberList(turn, gang, peer)
-  if (waiting.length > 0) turn.scheduleRepeat(timerKey('members', lease), BACKOFF_END_CAP_MS)
+  for (const peer of waiting) sendMemberList(transition, gang, peer)
+  if (waiting.length > 0) transition.scheduleRepeat(timerKey('members', lease), BACKOFF_END_CAP_MS)
 }
 
 /** Sends the current member list. */
-export function sendMemberList(turn: Turn, gang: Gang, to: PeerId): void {
+export function sendMemberList(transition: Transition, gang: Gang, to: PeerId): void {
   const { job, attempt } = gang
   const lost = [...lossesOf(gang)]
-  turn.send(to, { type: 'members', job, attempt, number: lost.length, lost })
+  transition.send(to, { type: 'members', job, attempt, number: lost.length, lost })
 }
 
 /** At the lead, Members is an acknowledgement. At other members, it is a new list from the lead. */
-export function onMembers(turn: Turn, row: LeaseRow, message: MessageOf<'members'>): void {
-  const gang = turn.gang(row.lease)
-  if (gang === undefined) return applyMemberList(turn, row, message)
+export function onMembers(transition: Transition, row: LeaseRow, message: MessageOf<'members'>): void {
+  const gang = transition.gang(row.lease)
+  if (gang === undefined) return applyMemberList(transition, row, message)
   const { from, body } = message
   if (from !== gang.requester && epochOf(gang.commit, from) === undefined)
-    return turn.drop(from, body, 'not of this attempt')
-  const { listed } = turn.member(row.lease)
-  if ((listed[from] ?? 0) < body.number) turn.updateMember(row.lease, { listed: { ...listed, [from]: body.number } })
+    return transition.drop(from, body, 'not of this attempt')
+  const { listed } = transition.member(row.lease)
+  if ((listed[from] ?? 0) < body.number)
+    transition.updateMember(row.lease, { listed: { ...listed, [from]: body.number } })
 }
 
 /**
  * Closes the tunnels to members that are newly lost. If this member itself is lost, it ends its lease and bills only
  * what was signed.
  */
-function applyMemberList(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'members'>): void {
+function applyMemberList(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'members'>): void {
   const { lease, commit } = row
-  if (from !== commit?.driver) return turn.drop(from, body, 'not from the lead')
+  if (from !== commit?.driver) return transition.drop(from, body, 'not from the lead')
   if (!isLive(row.phase)) return
-  if (body.lost.some(({ peer }) => peer === turn.options.self)) {
-    const used = signedUsage(turn, row)
-    return endLease(turn, row, EndCause.released, 'the driver’s member counts this provider as lost', { used })
+  if (body.lost.some(({ peer }) => peer === transition.options.self)) {
+    const used = signedUsage(transition, row)
+    return endLease(transition, row, EndCause.released, 'the driver’s member counts this provider as lost', { used })
   }
-  turn.send(from, body)
-  noteLosses(turn, lease, body.lost)
+  transition.send(from, body)
+  noteLosses(transition, lease, body.lost)
 }
 
 /** Adds to the members that this one knows to be lost, and closes its tunnels to them. */
-export function noteLosses(turn: Turn, lease: string, losses: readonly Loss[]): void {
-  const lost = distinct([...turn.member(lease).lost, ...losses.map(({ peer }) => peer)])
-  if (lost.length <= turn.member(lease).lost.length) return
-  turn.updateMember(lease, { lost })
-  for (const peer of lost) closeTunnelTo(turn, lease, peer)
+export function noteLosses(transition: Transition, lease: string, losses: readonly Loss[]): void {
+  const lost = distinct([...transition.member(lease).lost, ...losses.map(({ peer }) => peer)])
+  if (lost.length <= transition.member(lease).lost.length) return
+  transition.updateMember(lease, { lost })
+  for (const peer of lost) closeTunnelTo(transition, lease, peer)
 }
 
 /** Closes this member's tunnel to another one for good. */
-function closeTunnelTo(turn: Turn, lease: string, peer: PeerId): void {
-  const row = turn.row(lease)
-  const { [peer]: tunnel, ...tunnels } = turn.member(lease).tunnels
+function closeTunnelTo(transition: Transition, lease: string, peer: PeerId): void {
+  const row = transition.row(lease)
+  const { [peer]: tunnel, ...tunnels } = transition.member(lease).tunnels
   if (row === undefined || tunnel === undefined) return
-  turn.updateMember(lease, { tunnels })
-  turn.clearTimer(timerKey('offer', lease, peer))
-  turn.effects.push({ type: 'closeTunnel', lease, epoch: row.epoch, peer })
-  turn.emit('tunnel:closed', row, { peer })
+  transition.updateMember(lease, { tunnels })
+  transition.clearTimer(timerKey('offer', lease, peer))
+  transition.effects.push({ type: 'closeTunnel', lease, epoch: row.epoch, peer })
+  transition.emit('tunnel:closed', row, { peer })
 }

@@ -6,42 +6,42 @@ import { longestStartMs, PACKING_MS, PREPARING_FRESH_MS } from '../../limits.ts'
 import type { Heartbeat } from '../../messages/messages.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import type { Gang, LeaseRow, Preparing } from '../state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 /** The length limit of a relayed progress line. */
 const MAX_LINE_CHARS = 120
 
 /** The progress line for this peer's heartbeats. Only the lead relays those of others, or they would echo forever. */
-export function preparingField(turn: Turn, row: LeaseRow): Pick<Heartbeat, 'preparing'> {
+export function preparingField(transition: Transition, row: LeaseRow): Pick<Heartbeat, 'preparing'> {
   if (row.startedMono !== undefined && row.phase !== LeasePhase.stopping) return {}
-  const { preparing, othersPreparing } = turn.member(row.lease)
-  const isLead = turn.gang(row.lease) !== undefined
-  const known = [preparing, isLead ? othersPreparing : undefined].find((each) => isFresh(turn, each))
+  const { preparing, othersPreparing } = transition.member(row.lease)
+  const isLead = transition.gang(row.lease) !== undefined
+  const known = [preparing, isLead ? othersPreparing : undefined].find((each) => isFresh(transition, each))
   return known === undefined ? {} : { preparing: known.line.slice(0, MAX_LINE_CHARS) || 'an environment' }
 }
 
 /** Records the progress line in another member's heartbeat. */
-export function notePreparing(turn: Turn, row: LeaseRow, { preparing }: Heartbeat): void {
+export function notePreparing(transition: Transition, row: LeaseRow, { preparing }: Heartbeat): void {
   if (preparing !== undefined)
-    turn.updateMember(row.lease, { othersPreparing: { line: preparing, mono: turn.at.monoMs } })
+    transition.updateMember(row.lease, { othersPreparing: { line: preparing, mono: transition.at.monoMs } })
 }
 
 /** Whether to extend the phase timeout. The extension is bounded, because this time is not billed. */
-export function waitsForPreparation(turn: Turn, row: LeaseRow): boolean {
-  const { preparing, othersPreparing } = turn.member(row.lease)
-  const isWithinBounds = turn.at.monoMs - row.sinceMono < longestStartMs(row.commit ?? {})
-  return isWithinBounds && (isFresh(turn, preparing) || isFresh(turn, othersPreparing))
+export function waitsForPreparation(transition: Transition, row: LeaseRow): boolean {
+  const { preparing, othersPreparing } = transition.member(row.lease)
+  const isWithinBounds = transition.at.monoMs - row.sinceMono < longestStartMs(row.commit ?? {})
+  return isWithinBounds && (isFresh(transition, preparing) || isFresh(transition, othersPreparing))
 }
 
 /** Whether another member is still packing its output, and should be waited for. */
-export function isSomebodyPacking(turn: Turn, gang: Gang): boolean {
-  const { othersPreparing, endingMono } = turn.member(gang.lease)
+export function isSomebodyPacking(transition: Transition, gang: Gang): boolean {
+  const { othersPreparing, endingMono } = transition.member(gang.lease)
   // Use both clocks: the wall clock survives a restart, but may have jumped ahead.
-  const countedMs = endingMono === 0 ? Infinity : turn.at.monoMs - endingMono
-  const isWithinBounds = Math.min(countedMs, turn.at.wallMs - (gang.outcomeAt ?? 0)) < PACKING_MS
-  return gang.started !== undefined && isWithinBounds && isFresh(turn, othersPreparing)
+  const countedMs = endingMono === 0 ? Infinity : transition.at.monoMs - endingMono
+  const isWithinBounds = Math.min(countedMs, transition.at.wallMs - (gang.outcomeAt ?? 0)) < PACKING_MS
+  return gang.started !== undefined && isWithinBounds && isFresh(transition, othersPreparing)
 }
 
-function isFresh(turn: Turn, known: Preparing | undefined): boolean {
-  return known !== undefined && turn.at.monoMs - known.mono < PREPARING_FRESH_MS
+function isFresh(transition: Transition, known: Preparing | undefined): boolean {
+  return known !== undefined && transition.at.monoMs - known.mono < PREPARING_FRESH_MS
 }

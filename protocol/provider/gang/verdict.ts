@@ -8,50 +8,50 @@ import { isRunning } from '../lease-phases.ts'
 import { endLease } from '../lease/ending.ts'
 import { syncOf } from '../lease/sync.ts'
 import type { Gang, LeaseRow } from '../state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { presentMembers } from '../lease/drop-out.ts'
 import { onMemberLost } from './finish.ts'
 import { decideOutcome } from './gang.ts'
 import { inspectOrDecide } from './inspection.ts'
 import { canContinueWithout, lossesOf } from './losses.ts'
 
-export function settleTraining(turn: Turn, lease: string): void {
-  const [row, gang] = [turn.row(lease), turn.gang(lease)]
+export function settleTraining(transition: Transition, lease: string): void {
+  const [row, gang] = [transition.row(lease), transition.gang(lease)]
   if (row === undefined || !isRunning(row.phase) || gang?.phase !== GangPhase.running || gang.held !== undefined) return
-  const { excluded, isMajority } = largestSide(turn, row, gang)
-  const { disputeMono: before } = turn.member(lease)
-  const disputeMono = excluded.length === 0 ? undefined : (before ?? turn.at.monoMs)
-  if (disputeMono !== before) turn.updateMember(lease, { disputeMono })
-  const isSettled = isMajority || isOverdue(turn, lease, disputeMono)
-  const lost = excluded.find((peer) => isSettled || hasFailed(gang, peer)) ?? failedReplacement(turn, row, gang)
-  if (lost === undefined) return excluded.length === 0 ? judgeExits(turn, row, gang) : undefined
-  lose(turn, row, gang, lost)
-  settleTraining(turn, lease)
+  const { excluded, isMajority } = largestSide(transition, row, gang)
+  const { disputeMono: before } = transition.member(lease)
+  const disputeMono = excluded.length === 0 ? undefined : (before ?? transition.at.monoMs)
+  if (disputeMono !== before) transition.updateMember(lease, { disputeMono })
+  const isSettled = isMajority || isOverdue(transition, lease, disputeMono)
+  const lost = excluded.find((peer) => isSettled || hasFailed(gang, peer)) ?? failedReplacement(transition, row, gang)
+  if (lost === undefined) return excluded.length === 0 ? judgeExits(transition, row, gang) : undefined
+  lose(transition, row, gang, lost)
+  settleTraining(transition, lease)
 }
 
 /** The members that the largest partition of training processes has excluded. Ties go to the lowest rank. */
-function largestSide(turn: Turn, row: LeaseRow, gang: Gang): { excluded: PeerId[]; isMajority: boolean } {
-  const present = presentMembers(turn, row)
+function largestSide(transition: Transition, row: LeaseRow, gang: Gang): { excluded: PeerId[]; isMajority: boolean } {
+  const present = presentMembers(transition, row)
   // A replacement leaves by itself when training ends.
   const counted = present.filter((each) => isOriginal(each) || exitOf(gang, each.peer) === undefined)
   const [side] = present
     .filter(isOriginal)
-    .map(({ peer }) => syncOf(turn, row.lease, peer))
+    .map(({ peer }) => syncOf(transition, row.lease, peer))
     .map(({ lost, left }) => ({ left, excluded: lost.filter((peer) => counted.some((each) => each.peer === peer)) }))
     .filter(({ excluded }) => excluded.length > 0)
     .sort((a, b) => b.left - a.left)
   return { excluded: side?.excluded ?? [], isMajority: 2 * (side?.left ?? 0) > present.length }
 }
 
-function failedReplacement(turn: Turn, row: LeaseRow, gang: Gang): PeerId | undefined {
+function failedReplacement(transition: Transition, row: LeaseRow, gang: Gang): PeerId | undefined {
   const neverJoined = (peer: PeerId): boolean =>
-    exitOf(gang, peer) !== undefined && !syncOf(turn, row.lease, peer).started
-  return presentMembers(turn, row).find(
+    exitOf(gang, peer) !== undefined && !syncOf(transition, row.lease, peer).started
+  return presentMembers(transition, row).find(
     (each) => !isOriginal(each) && (hasFailed(gang, each.peer) || neverJoined(each.peer))
   )?.peer
 }
 
-function lose(turn: Turn, row: LeaseRow, gang: Gang, peer: PeerId): void {
+function lose(transition: Transition, row: LeaseRow, gang: Gang, peer: PeerId): void {
   const exit = exitOf(gang, peer)
   const detail =
     exit === undefined
@@ -59,40 +59,40 @@ function lose(turn: Turn, row: LeaseRow, gang: Gang, peer: PeerId): void {
       : `its process ended: ${exit.detail || `exit code ${exit.exitCode}`}`
   const isStarved = exit?.cause === EndCause.outOfMemory && !isReplacement(gang.commit, peer)
   const cause = isStarved ? EndCause.outOfMemory : EndCause.providerLost
-  if (peer === turn.options.self && canContinueWithout(turn, gang, peer, cause))
-    endLease(turn, row, EndCause.released, detail)
-  else onMemberLost(turn, gang, peer, cause, detail)
+  if (peer === transition.options.self && canContinueWithout(transition, gang, peer, cause))
+    endLease(transition, row, EndCause.released, detail)
+  else onMemberLost(transition, gang, peer, cause, detail)
 }
 
 /** Only remaining original members count. A failure waits for the other members, which may yet report it as a loss. */
-function judgeExits(turn: Turn, row: LeaseRow, gang: Gang): void {
-  const peers = presentMembers(turn, row)
+function judgeExits(transition: Transition, row: LeaseRow, gang: Gang): void {
+  const peers = presentMembers(transition, row)
     .filter(isOriginal)
     .map(({ peer }) => peer)
   const exits = gang.exits?.filter(({ peer }) => peers.includes(peer)) ?? []
   const failure = exits.find(({ peer }) => hasFailed(gang, peer))
-  if (exits.length < peers.length && !isOverdue(turn, row.lease, failure?.mono)) return
-  if (failure !== undefined) return fail(turn, gang, failure.outcome)
+  if (exits.length < peers.length && !isOverdue(transition, row.lease, failure?.mono)) return
+  if (failure !== undefined) return fail(transition, gang, failure.outcome)
   const first = gang.commit.members[0]?.peer ?? ''
-  const hasWeights = peers.some((peer) => peer === first || syncOf(turn, row.lease, peer).savedBy === peer)
+  const hasWeights = peers.some((peer) => peer === first || syncOf(transition, row.lease, peer).savedBy === peer)
   const all = gang.commit.members.filter(isOriginal).length
   const outcome = hasWeights
     ? outcomeOf(EndCause.succeeded, `on ${peers.length === all ? 'all' : `${peers.length} of`} ${all} members`)
     : outcomeOf(EndCause.providerLost, 'it had rank 0, and no other provider saved the weights', first)
-  decideOutcome(turn, gang, outcome)
+  decideOutcome(transition, gang, outcome)
 }
 
 /** After a loss, a failure may be its consequence, so the job restarts. */
-function fail(turn: Turn, gang: Gang, failure: Outcome): void {
+function fail(transition: Transition, gang: Gang, failure: Outcome): void {
   const loss = lossesOf(gang).findLast(({ peer }) => !isReplacement(gang.commit, peer))
-  if (loss === undefined) return inspectOrDecide(turn, gang, failure)
+  if (loss === undefined) return inspectOrDecide(transition, gang, failure)
   const detail = `the program failed without it (${failure.detail})`
-  decideOutcome(turn, gang, outcomeOf(EndCause.providerLost, detail, loss.peer, failure.lastLines))
+  decideOutcome(transition, gang, outcomeOf(EndCause.providerLost, detail, loss.peer, failure.lastLines))
 }
 
 /** Measures time at the last heartbeat tick, so that a duplicate message cannot trigger a decision (I9). */
-function isOverdue(turn: Turn, lease: string, sinceMono = Infinity): boolean {
-  return turn.member(lease).beatMono - sinceMono >= VERDICT_MS
+function isOverdue(transition: Transition, lease: string, sinceMono = Infinity): boolean {
+  return transition.member(lease).beatMono - sinceMono >= VERDICT_MS
 }
 
 function exitOf(gang: Gang, peer: PeerId): Outcome | undefined {

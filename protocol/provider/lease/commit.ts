@@ -1,4 +1,4 @@
-/** Commits turn a hold into a lease. The Lease is sent in the same turn. */
+/** Commits turn a hold into a lease. The Lease is sent in the same transition. */
 import { mismatch } from '../../fit/mismatch.ts'
 import { HEARTBEAT_EVERY_MS, TERMS_BOUNDS } from '../../limits.ts'
 import {
@@ -16,54 +16,66 @@ import { reportIntroductionUse } from '../introductions.ts'
 import { unitIds } from '../units.ts'
 import { type LeaseRow, leaseKey } from '../state.ts'
 import { LeasePhase } from '../lease-phases.ts'
-import { distinct, timerKey, type Turn } from '../turn.ts'
+import { distinct, timerKey, type Transition } from '../transition.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { changedSinceAward } from '../demands.ts'
 import { isOriginal, isReplacement } from '../../messages/roster.ts'
 import { readDeposit } from './deposit.ts'
 
 /** Answers a Commit with the Lease or a Refusal. A repeated Commit gets the same Lease again. */
-export function onCommit(turn: Turn, message: MessageOf<'commit'>): void {
+export function onCommit(transition: Transition, message: MessageOf<'commit'>): void {
   const { from, body } = message
-  const known = turn.row(leaseKey(body.job, body.attempt))
-  if (known?.commit === undefined) expireHolds(turn)
-  const row = known && turn.row(known.lease)
+  const known = transition.row(leaseKey(body.job, body.attempt))
+  if (known?.commit === undefined) expireHolds(transition)
+  const row = known && transition.row(known.lease)
   if (row === undefined || row.requester !== from) {
-    return turn.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
+    return transition.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
   }
-  if (row.phase === LeasePhase.over) return refuseOver(turn, row)
-  if (row.commit !== undefined) return turn.send(from, leaseOf(row))
-  const problem = commitProblem(turn, row, body)
-  if (problem !== undefined) return turn.send(from, refusal('commit', body, problem))
-  commit(turn, row, message)
+  if (row.phase === LeasePhase.over) return refuseOver(transition, row)
+  if (row.commit !== undefined) return transition.send(from, leaseOf(row))
+  const problem = commitProblem(transition, row, body)
+  if (problem !== undefined) return transition.send(from, refusal('commit', body, problem))
+  commit(transition, row, message)
 }
 
 /** Refuses a Commit after the end of its hold, with the reason for that end. */
-function refuseOver(turn: Turn, row: LeaseRow): void {
+function refuseOver(transition: Transition, row: LeaseRow): void {
   const code = row.refusal?.code ?? RefusalCode.holdExpired
-  turn.send(row.requester, refusal('commit', row, { code, field: 'hold', asked: row.lease }))
+  transition.send(row.requester, refusal('commit', row, { code, field: 'hold', asked: row.lease }))
 }
 
-function commit(turn: Turn, row: LeaseRow, message: Signed<Commit>): void {
+function commit(transition: Transition, row: LeaseRow, message: Signed<Commit>): void {
   const { lease, epoch } = row
-  const { monoMs: mono } = turn.at
+  const { monoMs: mono } = transition.at
   const { terms, driver } = message.body
-  const digest = turn.options.commitDigest(message)
-  const isDriver = driver === turn.options.self
-  turn.record({ type: 'provider/leaseGranted', lease, epoch, commit: message.body, digest, driver: isDriver, mono })
-  reportIntroductionUse(turn, row)
-  turn.send(row.requester, leaseOf(turn.row(lease) ?? row))
+  const digest = transition.options.commitDigest(message)
+  const isDriver = driver === transition.options.self
+  transition.record({
+    type: 'provider/leaseGranted',
+    lease,
+    epoch,
+    commit: message.body,
+    digest,
+    driver: isDriver,
+    mono
+  })
+  reportIntroductionUse(transition, row)
+  transition.send(row.requester, leaseOf(transition.row(lease) ?? row))
   const { bytes } = message.body.relayCommit ?? message
-  turn.updateMember(lease, {
+  transition.updateMember(lease, {
     ...(bytes === undefined ? {} : { commitBytes: bytes }),
     beatMono: mono,
     lost: message.body.amendment?.lost.map(({ peer }) => peer) ?? [],
     heard: Object.fromEntries(message.body.members.map(({ peer }) => [peer, mono]))
   })
-  turn.setTimer(timerKey('phase', lease), terms.phaseTimeoutMs)
-  turn.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
-  readDeposit(turn, turn.row(lease) ?? row)
-  turn.emit('lease:granted', row, { peer: row.requester, units: unitIds(row), members: message.body.members.length })
+  transition.setTimer(timerKey('phase', lease), terms.phaseTimeoutMs)
+  transition.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
+  readDeposit(transition, transition.row(lease) ?? row)
+  transition.emit('lease:granted', row, {
+    peer: row.requester,
+    units: unitIds(row),
+    members: message.body.members.length
+  })
 }
 
 /** This provider's Lease. It has the same body each time it is sent. */
@@ -85,11 +97,11 @@ export function leaseOf(row: LeaseRow): Lease {
   }
 }
 
-export function commitProblem(turn: Turn, row: LeaseRow, body: Commit): RefusalReason | undefined {
+export function commitProblem(transition: Transition, row: LeaseRow, body: Commit): RefusalReason | undefined {
   const { members, head, driver, delegates, terms } = body
   const peers = members.map(({ peer }) => peer)
-  const own = members.find(({ peer }) => peer === turn.options.self)
-  if (own === undefined) return { code: RefusalCode.notMember, field: 'members', asked: turn.options.self }
+  const own = members.find(({ peer }) => peer === transition.options.self)
+  if (own === undefined) return { code: RefusalCode.notMember, field: 'members', asked: transition.options.self }
   if (own.grant.body.epoch !== row.epoch)
     return mismatch(RefusalCode.superseded, 'members.grant.epoch', own.grant.body.epoch, row.epoch)
   if (distinct(peers).length !== peers.length)
@@ -111,7 +123,7 @@ export function commitProblem(turn: Turn, row: LeaseRow, body: Commit): RefusalR
   return (
     delegatesProblem(delegates, peers, driver) ??
     termsProblem(row, terms) ??
-    changedSinceAward(row, body, turn.options.self)
+    changedSinceAward(row, body, transition.options.self)
   )
 }
 

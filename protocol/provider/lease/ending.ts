@@ -27,7 +27,7 @@ import { reportIntroductionUse, worthOfUse } from '../introductions.ts'
 import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
-import { distinct, timerKey, type Turn } from '../turn.ts'
+import { distinct, timerKey, type Transition } from '../transition.ts'
 import { isKilled, resign } from './drop-out.ts'
 import { beginPaidGrace, isInPaidGrace, unpaidLeftMs, withAdvancedGrace } from './paid-grace.ts'
 import { costMicro } from '../../payment/money.ts'
@@ -44,7 +44,7 @@ interface EndingMore {
 
 /** Begins the end of a live lease. Only the first cause counts. Heartbeats continue until the end is journalled. */
 export function endLease(
-  turn: Turn,
+  transition: Transition,
   row: LeaseRow,
   cause: EndCause,
   detail: string,
@@ -52,91 +52,102 @@ export function endLease(
 ): void {
   if (!isLive(row.phase)) return
   const { lease, epoch } = row
-  const usage = isRunning(row.phase) ? (used ?? usageOf(turn, row)) : undefined
+  const usage = isRunning(row.phase) ? (used ?? usageOf(transition, row)) : undefined
   const more = { ...(apart ? { apart } : {}), ...(usage ? { usage } : {}) }
-  turn.record({ type: 'provider/leaseEnding', lease, epoch, cause, detail, mono: turn.at.monoMs, ...more })
-  turn.updateMember(lease, { endingMono: turn.at.monoMs })
-  turn.clearTimers(lease, 'phase', 'lapse', 'late', 'orphan', 'ready', 'withdraw', 'exited')
-  for (const peer of Object.keys(turn.member(lease).tunnels)) turn.clearTimer(timerKey('offer', lease, peer))
-  if (!isKilled(turn, row, cause, afterLead)) {
-    const stopping = turn.row(lease) ?? row
-    if (usage !== undefined) beginPaidGrace(turn, stopping, graceMs(row.commit, cause))
-    return stopWork(turn, stopping, usage !== undefined, afterLead)
+  transition.record({ type: 'provider/leaseEnding', lease, epoch, cause, detail, mono: transition.at.monoMs, ...more })
+  transition.updateMember(lease, { endingMono: transition.at.monoMs })
+  transition.clearTimers(lease, 'phase', 'lapse', 'late', 'orphan', 'ready', 'withdraw', 'exited')
+  for (const peer of Object.keys(transition.member(lease).tunnels))
+    transition.clearTimer(timerKey('offer', lease, peer))
+  if (!isKilled(transition, row, cause, afterLead)) {
+    const stopping = transition.row(lease) ?? row
+    if (usage !== undefined) beginPaidGrace(transition, stopping, graceMs(row.commit, cause))
+    return stopWork(transition, stopping, usage !== undefined, afterLead)
   }
-  resign(turn, row)
-  turn.effects.push({ type: 'stopWork', lease, epoch, pack: false, kill: true })
-  turn.setTimer(timerKey('phase', lease), RESTOP_MS)
+  resign(transition, row)
+  transition.effects.push({ type: 'stopWork', lease, epoch, pack: false, kill: true })
+  transition.setTimer(timerKey('phase', lease), RESTOP_MS)
 }
 
 /** Payment usually stops for all members at once, so the others wait for the lead as at the end of a term. */
-export function endUnpaid(turn: Turn, row: LeaseRow, detail: string): void {
-  endLease(turn, row, EndCause.unpaid, detail, { afterLead: row.commit?.driver !== turn.options.self })
+export function endUnpaid(transition: Transition, row: LeaseRow, detail: string): void {
+  endLease(transition, row, EndCause.unpaid, detail, { afterLead: row.commit?.driver !== transition.options.self })
 }
 
 /** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */
-export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = false): void {
-  const withinMs = pack ? unpaidLeftMs(turn, row) : Infinity
-  const longestMs = isInPaidGrace(turn, row) ? Infinity : withinMs
+export function stopWork(transition: Transition, row: LeaseRow, pack: boolean, afterLead = false): void {
+  const withinMs = pack ? unpaidLeftMs(transition, row) : Infinity
+  const longestMs = isInPaidGrace(transition, row) ? Infinity : withinMs
   const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), longestMs) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)
   const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
-  turn.effects.push({
+  transition.effects.push({
     type: 'stopWork',
     lease: row.lease,
     epoch: row.epoch,
     pack,
-    ...lostMemberFields(turn, row),
+    ...lostMemberFields(transition, row),
     ...saving,
     ...(withinMs < Infinity && { withinMs })
   })
-  turn.setTimer(timerKey('phase', row.lease), RESTOP_MS)
+  transition.setTimer(timerKey('phase', row.lease), RESTOP_MS)
 }
 
-function lostMemberFields(turn: Turn, { lease }: LeaseRow): { lost?: PeerId; afterMember?: PeerId } {
-  const outcome = turn.gang(lease)?.outcome
+function lostMemberFields(transition: Transition, { lease }: LeaseRow): { lost?: PeerId; afterMember?: PeerId } {
+  const outcome = transition.gang(lease)?.outcome
   if (outcome?.cause !== EndCause.providerLost) return {}
-  return turn.member(lease).stopping === outcome.peer ? { afterMember: outcome.peer } : { lost: outcome.peer }
+  return transition.member(lease).stopping === outcome.peer ? { afterMember: outcome.peer } : { lost: outcome.peer }
 }
 
 /**
  * The usage up to now: the signed part, and beyond it at most the ttl or the advance. What runs on after the lapse is not
  * billed.
  */
-function usageOf(turn: Turn, row: LeaseRow): Usage {
-  const { monoMs } = turn.at
+function usageOf(transition: Transition, row: LeaseRow): Usage {
+  const { monoMs } = transition.at
   const elapsed = monoMs - (row.startedMono ?? monoMs)
-  const startedAt = row.startedAt ?? turn.at.wallMs
+  const startedAt = row.startedAt ?? transition.at.wallMs
   const { unitMs: signedUnitMs } = row.renewals
-  const unitMs = Math.min(elapsedUnitMs(turn, row), signedUnitMs + maxUnsignedUnitMs(turn, row))
+  const unitMs = Math.min(elapsedUnitMs(transition, row), signedUnitMs + maxUnsignedUnitMs(transition, row))
   return { startedAt, endedAt: startedAt + elapsed, unitMs, signedUnitMs }
 }
 
 /** All of the lease's processes are dead. Journaling this frees its units. */
-export function onStopped(turn: Turn, row: LeaseRow, report: Report & { type: 'stopped' }): void {
+export function onStopped(transition: Transition, row: LeaseRow, report: Report & { type: 'stopped' }): void {
   if (row.phase !== LeasePhase.stopping || row.ending === undefined) {
-    if (row.phase === LeasePhase.over) turn.emit('work:stopped', row, { units: unitIds(row) })
+    if (row.phase === LeasePhase.over) transition.emit('work:stopped', row, { units: unitIds(row) })
     return
   }
   const { lease, epoch, job, attempt, ending } = row
   const { cause, detail } = whyEnded(ending, report.outOfMemory)
-  const receipt = ending.usage && turn.signed(receiptOf(turn, row, cause, withAdvancedGrace(turn, row, ending.usage)))
+  const receipt =
+    ending.usage &&
+    transition.signed(receiptOf(transition, row, cause, withAdvancedGrace(transition, row, ending.usage)))
   const { output } = report
   const more = { ...(ending.apart && { apart: ending.apart }), ...(report.lost && { lost: report.lost }) }
   const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, detail, output, receipt, ...more }
-  const about = { lease, epoch, end, self: turn.options.self, mono: turn.at.monoMs, wall: turn.at.wallMs }
-  turn.record(
+  const about = {
+    lease,
+    epoch,
+    end,
+    self: transition.options.self,
+    mono: transition.at.monoMs,
+    wall: transition.at.wallMs
+  }
+  transition.record(
     report.log ? { type: 'provider/leaseEnded', ...about, log: report.log } : { type: 'provider/leaseEnded', ...about }
   )
-  turn.clearTimers(lease, 'beat')
-  turn.setTimer(timerKey('phase', lease), unansweredMs(row))
-  sendEnd(turn, lease)
-  for (const peer of Object.keys(turn.member(lease).tunnels)) turn.emit('tunnel:closed', row, { peer })
-  turn.emit('work:stopped', row, { units: unitIds(row) })
+  transition.clearTimers(lease, 'beat')
+  transition.setTimer(timerKey('phase', lease), unansweredMs(row))
+  sendEnd(transition, lease)
+  for (const peer of Object.keys(transition.member(lease).tunnels)) transition.emit('tunnel:closed', row, { peer })
+  transition.emit('work:stopped', row, { units: unitIds(row) })
   // The detail can quote the command, and is printed to terminals and system logs, from which nothing can be deleted.
-  turn.emit('lease:ended', row, { units: unitIds(row), cause, detail: row.needs.forget === true ? '' : detail })
-  if (receipt) turn.emit('receipt:issued', row, { unitMs: receipt.body.unitMs, amountMicro: receipt.body.amountMicro })
-  const { endingMono } = turn.member(lease)
-  if (endingMono !== 0) turn.span(row, 'teardown', endingMono)
+  transition.emit('lease:ended', row, { units: unitIds(row), cause, detail: row.needs.forget === true ? '' : detail })
+  if (receipt)
+    transition.emit('receipt:issued', row, { unitMs: receipt.body.unitMs, amountMicro: receipt.body.amountMicro })
+  const { endingMono } = transition.member(lease)
+  if (endingMono !== 0) transition.span(row, 'teardown', endingMono)
 }
 
 /**
@@ -149,12 +160,12 @@ function whyEnded(ending: NonNullable<LeaseRow['ending']>, outOfMemory = ''): Pi
   return may && outOfMemory !== '' ? { cause: EndCause.outOfMemory, detail: outOfMemory } : { cause, detail }
 }
 
-function receiptOf(turn: Turn, row: LeaseRow, cause: EndCause, usage: Usage): UsageReceipt {
+function receiptOf(transition: Transition, row: LeaseRow, cause: EndCause, usage: Usage): UsageReceipt {
   const { job, attempt, epoch, requester } = row
   const { priceMicroPerGpuHour, payment } = row.grant
   const amountMicro = costMicro(priceMicroPerGpuHour, usage.unitMs)
   const units = unitIds(row)
-  const provider = turn.options.self
+  const provider = transition.options.self
   return {
     type: 'usageReceipt',
     job,
@@ -168,25 +179,25 @@ function receiptOf(turn: Turn, row: LeaseRow, cause: EndCause, usage: Usage): Us
     amountMicro,
     ...(payment && { payment }),
     cause,
-    ...unitTimeOf(turn, row, usage)
+    ...unitTimeOf(transition, row, usage)
   }
 }
 
 /** Sends LeaseEnd to those that have not acknowledged it. */
-export function sendEnd(turn: Turn, lease: string): void {
-  const row = turn.row(lease)
+export function sendEnd(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
   if (row?.phase !== LeasePhase.ended || row.end === undefined) return
-  const waiting = endTargets(turn, row).filter((peer) => !row.acked.includes(peer))
+  const waiting = endTargets(transition, row).filter((peer) => !row.acked.includes(peer))
   if (waiting.length === 0) return
-  for (const peer of waiting) turn.send(peer, row.end)
-  turn.scheduleRepeat(timerKey('leaseEnd', lease), BACKOFF_END_CAP_MS)
+  for (const peer of waiting) transition.send(peer, row.end)
+  transition.scheduleRepeat(timerKey('leaseEnd', lease), BACKOFF_END_CAP_MS)
 }
 
 /** LeaseEnd goes to the requester, and also to the lead for as long as the lead waits for members. */
-function endTargets(turn: Turn, row: LeaseRow): PeerId[] {
+function endTargets(transition: Transition, row: LeaseRow): PeerId[] {
   const driver = row.commit?.driver
-  const late = turn.at.wallMs - (row.endedAt ?? 0) > STRAGGLERS_MS
-  const leadToNotify = driver === undefined || driver === turn.options.self || late ? [] : [driver]
+  const late = transition.at.wallMs - (row.endedAt ?? 0) > STRAGGLERS_MS
+  const leadToNotify = driver === undefined || driver === transition.options.self || late ? [] : [driver]
   return distinct([row.requester, ...leadToNotify])
 }
 
@@ -194,39 +205,40 @@ function endTargets(turn: Turn, row: LeaseRow): PeerId[] {
  * The requester's ack stops retransmission, and either countersigns or disputes the receipt. The lead's ack only
  * confirms delivery.
  */
-export function onLeaseEndAck(turn: Turn, row: LeaseRow, message: MessageOf<'leaseEndAck'>): void {
+export function onLeaseEndAck(transition: Transition, row: LeaseRow, message: MessageOf<'leaseEndAck'>): void {
   const { from, body } = message
   const known = from === row.requester || from === row.commit?.driver
-  if (row.phase !== LeasePhase.ended || body.epoch !== row.epoch || !known) return turn.drop(from, body, 'no such end')
+  if (row.phase !== LeasePhase.ended || body.epoch !== row.epoch || !known)
+    return transition.drop(from, body, 'no such end')
   const signature = from === row.requester && row.end?.receipt ? body.signature : undefined
-  if (signature !== undefined && !isUnderOwnReceipt(turn, row, signature))
-    return turn.drop(from, body, 'not the requester’s signature under this receipt')
+  if (signature !== undefined && !isUnderOwnReceipt(transition, row, signature))
+    return transition.drop(from, body, 'not the requester’s signature under this receipt')
   if (row.acked.includes(from) && (signature === undefined || row.signature !== undefined)) return
   // LeaseEnd is repeated until the voucher comes, so a countersigned receipt of a channel is always a paid one.
-  if (signature !== undefined && !checkReceiptPaid(turn, row, signature.body.receipt.body.unitMs))
-    return turn.drop(from, body, 'the receipt is not paid')
+  if (signature !== undefined && !checkReceiptPaid(transition, row, signature.body.receipt.body.unitMs))
+    return transition.drop(from, body, 'the receipt is not paid')
   const about = { lease: row.lease, epoch: row.epoch, by: from, dispute: body.dispute }
-  if (signature === undefined) turn.record({ type: 'provider/leaseAcked', ...about })
+  if (signature === undefined) transition.record({ type: 'provider/leaseAcked', ...about })
   else {
     const worthMs = worthOfUse(row, signature)
     const { by, unitMs = 0 } = row.introduced ?? {}
-    const introduced = by === undefined ? {} : { introduced: { by, to: from, at: turn.options.self, unitMs } }
-    turn.record({ type: 'provider/leaseAcked', ...about, signature, worthMs, ...introduced })
-    reportIntroductionUse(turn, turn.row(row.lease) ?? row)
+    const introduced = by === undefined ? {} : { introduced: { by, to: from, at: transition.options.self, unitMs } }
+    transition.record({ type: 'provider/leaseAcked', ...about, signature, worthMs, ...introduced })
+    reportIntroductionUse(transition, transition.row(row.lease) ?? row)
   }
-  if (signature) noteSpeeds(turn, noteIn(message))
-  if (signature) turn.emit('receipt:countersigned', row, { unitMs: signature.body.receipt.body.unitMs })
-  if (body.dispute !== '') turn.emit('receipt:disputed', row, { reason: body.dispute })
-  if (from === row.requester) turn.setTimer(timerKey('phase', row.lease), answerMs(row))
-  const waiting = endTargets(turn, row).some((peer) => peer !== from && !row.acked.includes(peer))
-  if (!waiting) turn.clearTimers(row.lease, 'leaseEnd')
+  if (signature) noteSpeeds(transition, noteIn(message))
+  if (signature) transition.emit('receipt:countersigned', row, { unitMs: signature.body.receipt.body.unitMs })
+  if (body.dispute !== '') transition.emit('receipt:disputed', row, { reason: body.dispute })
+  if (from === row.requester) transition.setTimer(timerKey('phase', row.lease), answerMs(row))
+  const waiting = endTargets(transition, row).some((peer) => peer !== from && !row.acked.includes(peer))
+  if (!waiting) transition.clearTimers(row.lease, 'leaseEnd')
 }
 
 /** Whether the requester countersigned exactly the receipt that was sent. */
-function isUnderOwnReceipt(turn: Turn, row: LeaseRow, signature: Signed<ReceiptSignature>): boolean {
+function isUnderOwnReceipt(transition: Transition, row: LeaseRow, signature: Signed<ReceiptSignature>): boolean {
   const { receipt } = signature.body
   const sent = row.end?.receipt?.body
-  if (sent === undefined || signature.from !== row.requester || receipt.from !== turn.options.self) return false
+  if (sent === undefined || signature.from !== row.requester || receipt.from !== transition.options.self) return false
   // `unitTime` and `payment` need no comparison: this provider signed both receipts, and issues only one per lease.
   const { unitTime: _, payment: _payment, ...own } = sent
   return Object.entries(own).every(
@@ -248,9 +260,9 @@ export function answerMs({ end }: LeaseRow): number {
 }
 
 /** Removes a lease when no repeated message about it can arrive any more. */
-export function forgetLease(turn: Turn, row: LeaseRow): void {
-  turn.record({ type: 'provider/leaseForgotten', lease: row.lease, epoch: row.epoch })
-  turn.clearTimers(row.lease, 'leaseEnd')
+export function forgetLease(transition: Transition, row: LeaseRow): void {
+  transition.record({ type: 'provider/leaseForgotten', lease: row.lease, epoch: row.epoch })
+  transition.clearTimers(row.lease, 'leaseEnd')
 }
 
 /**

@@ -21,7 +21,7 @@ import { archiveProblem, busyReason, requestProblem } from '../bidding/offer.ts'
 import { absenceFor, isPreemptibleBy, rows, unitIds, isOrphan } from '../units.ts'
 import { attemptKey, type LeaseRow, leaseKey } from '../state.ts'
 import { isLive, LeasePhase } from '../lease-phases.ts'
-import { timerKey, type Turn } from '../turn.ts'
+import { timerKey, type Transition } from '../transition.ts'
 import { endWait, unitsFor } from '../bidding/reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { without } from '../apply.ts'
@@ -30,22 +30,22 @@ import { accountOf, earnedBy } from '../channels.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
-export function onAward(turn: Turn, message: MessageOf<'award'>): void {
+export function onAward(transition: Transition, message: MessageOf<'award'>): void {
   const { from, body } = message
   const asking = { requester: from, job: body.job, attempt: body.attempt, ...roundOf(body) }
-  const row = turn.row(leaseKey(body.job, body.attempt))
+  const row = transition.row(leaseKey(body.job, body.attempt))
   const { round = 0 } = body
   // A spare of this attempt can become a replacement in it.
   const isAskedAgain = row?.requester === from && row.phase === LeasePhase.over && round > (row.round ?? 0)
   const known = isAskedAgain ? undefined : row
-  if (known !== undefined && known.requester === from) return turn.send(from, known.refusal ?? known.grant)
+  if (known !== undefined && known.requester === from) return transition.send(from, known.refusal ?? known.grant)
   const attempt = awardKey(asking)
-  const before = turn.state.live.refused.find(({ key }) => key === attempt)
-  if (before !== undefined) return turn.send(from, before.refusal)
-  expireHolds(turn)
-  const reason = known === undefined ? awardProblem(turn, message) : FOREIGN_JOB
-  if (reason !== undefined) return refuse(turn, asking, reason)
-  grantOrRefuse(turn, message, asking)
+  const before = transition.state.live.refused.find(({ key }) => key === attempt)
+  if (before !== undefined) return transition.send(from, before.refusal)
+  expireHolds(transition)
+  const reason = known === undefined ? awardProblem(transition, message) : FOREIGN_JOB
+  if (reason !== undefined) return refuse(transition, asking, reason)
+  grantOrRefuse(transition, message, asking)
 }
 
 function roundOf({ round }: Pick<Award, 'round'>): Pick<Award, 'round'> {
@@ -62,18 +62,18 @@ const FOREIGN_JOB: RefusalReason = {
   have: 'another requester’s job has this id'
 }
 
-function awardProblem(turn: Turn, message: MessageOf<'award'>): RefusalReason | undefined {
+function awardProblem(transition: Transition, message: MessageOf<'award'>): RefusalReason | undefined {
   const { from, body } = message
-  if (turn.state.live.settings?.pool !== undefined)
+  if (transition.state.live.settings?.pool !== undefined)
     return { code: RefusalCode.badRequest, field: 'provider', have: 'a pool' }
-  const problem = requestProblem(turn, from, body) ?? awardPriceProblem(turn, message)
+  const problem = requestProblem(transition, from, body) ?? awardPriceProblem(transition, message)
   if (problem !== undefined) return problem
-  const archive = archiveProblem(turn.state.live.settings as ProviderSettings, body.archive.sizeBytes)
+  const archive = archiveProblem(transition.state.live.settings as ProviderSettings, body.archive.sizeBytes)
   if (archive !== undefined) return archive
-  const others = rows(turn).filter((row) => row.requester === from && row.job === body.job)
+  const others = rows(transition).filter((row) => row.requester === from && row.job === body.job)
   if (others.some((row) => row.attempt > body.attempt)) return { code: RefusalCode.superseded, field: 'attempt' }
   const busyWith = others.find((row) => row.phase === LeasePhase.stopping || isLive(row.phase))
-  if (busyWith === undefined) return quotaProblem(turn, from, body.job)
+  if (busyWith === undefined) return quotaProblem(transition, from, body.job)
   const have = `attempt ${busyWith.attempt} is ${busyWith.phase}`
   return { code: RefusalCode.busy, field: 'attempt', have, retryAfterMs: ENDING_SOON_MS, final: false }
 }
@@ -91,14 +91,14 @@ const MAX_UNANSWERED_ENDS = 64
 const MAX_UNPAID_RECEIPTS = 3
 
 /** Whether the requester has refused to pay the rest of a lease, or has had enough time for it. */
-function isOverdue(turn: Turn, row: LeaseRow): boolean {
+function isOverdue(transition: Transition, row: LeaseRow): boolean {
   if (row.grant.payment === undefined || (row.end?.receipt?.body.amountMicro ?? 0) <= earnedBy(row)) return false
-  return row.acked.includes(row.requester) || turn.at.wallMs - (row.endedAt ?? 0) > MAX_UNPAID_MS
+  return row.acked.includes(row.requester) || transition.at.wallMs - (row.endedAt ?? 0) > MAX_UNPAID_MS
 }
 
 /** Enforces per-requester quotas. Each hold costs a journal record, a network and a sandbox. */
-function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason | undefined {
-  const own = rows(turn).filter((row) => row.requester === requester)
+function quotaProblem(transition: Transition, requester: string, job: string): RefusalReason | undefined {
+  const own = rows(transition).filter((row) => row.requester === requester)
   const held = own.filter((row) => row.phase === LeasePhase.held && row.job !== job).length
   const past = own.filter((row) => row.phase === LeasePhase.over || row.phase === LeasePhase.ended)
   const unanswered = past.filter((row) => row.phase === LeasePhase.ended && !row.acked.includes(requester)).length
@@ -106,7 +106,7 @@ function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason
   const busyFor = (field: string, have: string): RefusalReason => ({ ...again, field, have })
   if (held >= MAX_HOLDS) return busyFor('holds', `${held} holds that wait for a Commit`)
   if (unanswered >= MAX_UNANSWERED_ENDS) return busyFor('leaseEnd', `${unanswered} LeaseEnds that wait for an answer`)
-  const unpaid = past.filter((row) => isOverdue(turn, row)).length
+  const unpaid = past.filter((row) => isOverdue(transition, row)).length
   if (unpaid >= MAX_UNPAID_RECEIPTS) return busyFor('receipts', `${unpaid} receipts that are not paid`)
   if (past.length >= MAX_PAST_ROWS) return busyFor('holds', `${past.length} holds and leases in the last minutes`)
   return undefined
@@ -116,34 +116,34 @@ function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason
  * Refuses an Award and remembers the answer for repeats. Refusals of invalid requests and of requesters that are not
  * allowed are not remembered, because these could fill the memory.
  */
-function refuse(turn: Turn, asking: Attempt, reason: RefusalReason): void {
+function refuse(transition: Transition, asking: Attempt, reason: RefusalReason): void {
   const { requester, job, attempt } = asking
   const answer = refusal('award', { job, attempt }, reason)
   if (reason.code !== RefusalCode.notAllowed && reason.code !== RefusalCode.badRequest) {
     const key = awardKey(asking)
-    const before = turn.state.live.refused.slice(1 - MAX_REFUSED)
-    turn.updateLive({ refused: [...before, { key, refusal: answer, mono: turn.at.monoMs }] })
+    const before = transition.state.live.refused.slice(1 - MAX_REFUSED)
+    transition.updateLive({ refused: [...before, { key, refusal: answer, mono: transition.at.monoMs }] })
   }
-  turn.send(requester, answer)
+  transition.send(requester, answer)
 }
 
-function grantOrRefuse(turn: Turn, message: MessageOf<'award'>, asking: Attempt): void {
-  const settings = turn.state.live.settings as ProviderSettings
+function grantOrRefuse(transition: Transition, message: MessageOf<'award'>, asking: Attempt): void {
+  const settings = transition.state.live.settings as ProviderSettings
   const { needs } = message.body
-  const older = rows(turn).find(
-    (row) => row.job === asking.job && isPreemptibleBy(turn, row, asking) && isOlder(row, asking)
+  const older = rows(transition).find(
+    (row) => row.job === asking.job && isPreemptibleBy(transition, row, asking) && isOlder(row, asking)
   )
-  if (older !== undefined) dropHold(turn, older, RefusalCode.superseded, 'hold:released')
-  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(turn, row, asking)
-  const units = unitsFor(turn, settings, asking, needs) ?? unitsFor(turn, settings, asking, needs, isWeak)
+  if (older !== undefined) dropHold(transition, older, RefusalCode.superseded, 'hold:released')
+  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, asking)
+  const units = unitsFor(transition, settings, asking, needs) ?? unitsFor(transition, settings, asking, needs, isWeak)
   if (units !== undefined) {
-    const introduced = endWait(turn, asking, units)
-    for (const row of displacedBy(turn, settings, units, isWeak))
-      dropHold(turn, row, RefusalCode.preempted, 'hold:preempted')
-    return grantHold(turn, message, units, message.body.payment === undefined ? introduced : undefined)
+    const introduced = endWait(transition, asking, units)
+    for (const row of displacedBy(transition, settings, units, isWeak))
+      dropHold(transition, row, RefusalCode.preempted, 'hold:preempted')
+    return grantHold(transition, message, units, message.body.payment === undefined ? introduced : undefined)
   }
-  reclaimOrphans(turn, message, settings)
-  refuse(turn, asking, busyReason(turn, asking))
+  reclaimOrphans(transition, message, settings)
+  refuse(transition, asking, busyReason(transition, asking))
 }
 
 function isOlder(row: LeaseRow, asking: Attempt): boolean {
@@ -151,18 +151,18 @@ function isOlder(row: LeaseRow, asking: Attempt): boolean {
 }
 
 function grantHold(
-  turn: Turn,
+  transition: Transition,
   message: MessageOf<'award'>,
   units: UnitOffer[],
   introduced: Introducer | undefined
 ): void {
   const { from, body } = message
   const { job, attempt, trace, name, needs, archive, payment } = body
-  const channel = channelOf(turn, message)
-  const voucher = channel && accountOf(turn.state.table, channel).voucher
-  const settings = turn.state.live.settings as ProviderSettings
+  const channel = channelOf(transition, message)
+  const voucher = channel && accountOf(transition.state.table, channel).voucher
+  const settings = transition.state.live.settings as ProviderSettings
   const wanted = new Set(units.map(({ unit }) => unit))
-  const epoch = nextEpoch(turn)
+  const epoch = nextEpoch(transition)
   const lease = leaseKey(job, attempt)
   const grant: LeaseGrant = {
     type: 'leaseGrant',
@@ -178,11 +178,11 @@ function grantHold(
     ...(payment && { payment }),
     ...(channel && { payee: { receiver: channel.receiver, authorizer: channel.authorizer } }),
     ...(voucher && { voucher }),
-    ...absenceFor(turn, from),
+    ...absenceFor(transition, from),
     ...(introduced === undefined ? {} : { introducedBy: introduced.by })
   }
   const about = { lease, epoch, job, attempt, requester: from, name, trace, grant }
-  turn.record({
+  transition.record({
     type: 'provider/holdGranted',
     ...about,
     ...(channel && { channel }),
@@ -190,26 +190,26 @@ function grantHold(
     archive,
     ...(introduced && { introduced }),
     ...roundOf(body),
-    mono: turn.at.monoMs
+    mono: transition.at.monoMs
   })
-  if (body.round !== undefined) turn.updateLive({ members: without(turn.state.live.members, lease) })
-  turn.send(from, grant)
+  if (body.round !== undefined) transition.updateLive({ members: without(transition.state.live.members, lease) })
+  transition.send(from, grant)
   const shared = sharedUnit(settings, needs)
   const [slot] = units
   const place = shared === undefined || slot === undefined ? { units } : { units: [shared], slot }
   const work = { lease, epoch, requester: from, ...place, archive, job, attempt, trace, egress: needs.egress }
   const python = needs.python === '' ? {} : { python: minorVersion(needs.python) }
   const patch = body.groupList === undefined ? {} : { groupList: body.groupList }
-  turn.effects.push({
+  transition.effects.push({
     type: 'prepareWork',
     ...work,
     ...python,
     ...patch,
     ...(needs.ray === NO_RAY ? { withoutRay: true } : {})
   })
-  turn.setTimer(timerKey('phase', lease), HOLD_TTL_MS)
-  turn.emit('hold:granted', about, { peer: from, units: [...wanted], holdTtlMs: HOLD_TTL_MS })
-  turn.emit('work:preparing', about, { units: [...wanted] })
+  transition.setTimer(timerKey('phase', lease), HOLD_TTL_MS)
+  transition.emit('hold:granted', about, { peer: from, units: [...wanted], holdTtlMs: HOLD_TTL_MS })
+  transition.emit('work:preparing', about, { units: [...wanted] })
 }
 
 /** Ends of a hold that the requester cannot foresee: preemption, or a failed preparation. */
@@ -219,23 +219,23 @@ const TOLD_AT_ONCE: readonly RefusalCode[] = [RefusalCode.preempted, RefusalCode
  * Ends a hold. Its units are free at once and its preparation is stopped. The requester is told if it cannot know the
  * reason.
  */
-export function dropHold(turn: Turn, row: LeaseRow, code: RefusalCode, event: string, have = ''): void {
+export function dropHold(transition: Transition, row: LeaseRow, code: RefusalCode, event: string, have = ''): void {
   const { lease, epoch } = row
   const final = code === RefusalCode.noRuntime
   const answer: Refusal = refusal('award', row, { code, field: 'hold', asked: lease, have, final })
-  turn.record({ type: 'provider/holdOver', lease, epoch, refusal: answer, mono: turn.at.monoMs })
-  turn.clearTimers(lease, 'phase')
-  if (TOLD_AT_ONCE.includes(code)) turn.send(row.requester, answer)
-  turn.effects.push({ type: 'stopWork', lease, epoch, pack: false })
-  turn.setTimer(timerKey('phase', lease), ANSWER_TTL_MS)
-  turn.emit(event, row, { units: unitIds(row), code })
+  transition.record({ type: 'provider/holdOver', lease, epoch, refusal: answer, mono: transition.at.monoMs })
+  transition.clearTimers(lease, 'phase')
+  if (TOLD_AT_ONCE.includes(code)) transition.send(row.requester, answer)
+  transition.effects.push({ type: 'stopWork', lease, epoch, pack: false })
+  transition.setTimer(timerKey('phase', lease), ANSWER_TTL_MS)
+  transition.emit(event, row, { units: unitIds(row), code })
 }
 
 /** Ends holds whose time is over, even if their timers are late (I8). */
-export function expireHolds(turn: Turn): void {
-  for (const row of rows(turn)) {
-    if (row.phase !== LeasePhase.held || turn.at.monoMs - row.heldMono < HOLD_TTL_MS) continue
-    dropHold(turn, row, RefusalCode.holdExpired, 'hold:expired')
+export function expireHolds(transition: Transition): void {
+  for (const row of rows(transition)) {
+    if (row.phase !== LeasePhase.held || transition.at.monoMs - row.heldMono < HOLD_TTL_MS) continue
+    dropHold(transition, row, RefusalCode.holdExpired, 'hold:expired')
   }
 }
 
@@ -243,11 +243,11 @@ export function expireHolds(turn: Turn): void {
  * Ends lapsed leases that had no signature for `orphanMs` if this Award needs their units. The Award itself is refused,
  * since the old work must end first.
  */
-function reclaimOrphans(turn: Turn, { body }: MessageOf<'award'>, settings: ProviderSettings): void {
-  const yields = (row: LeaseRow): boolean => isOrphan(turn, row)
-  const chosen = allocate(settings, body.needs, takenUnits(turn, [], yields)) ?? []
-  for (const row of displacedBy(turn, settings, chosen, yields)) {
-    endLease(turn, row, EndCause.lapsed, 'its units were asked for after it had lapsed')
+function reclaimOrphans(transition: Transition, { body }: MessageOf<'award'>, settings: ProviderSettings): void {
+  const yields = (row: LeaseRow): boolean => isOrphan(transition, row)
+  const chosen = allocate(settings, body.needs, takenUnits(transition, [], yields)) ?? []
+  for (const row of displacedBy(transition, settings, chosen, yields)) {
+    endLease(transition, row, EndCause.lapsed, 'its units were asked for after it had lapsed')
   }
 }
 
@@ -256,17 +256,17 @@ function reclaimOrphans(turn: Turn, { body }: MessageOf<'award'>, settings: Prov
  * restore from a backup: a node grants far fewer than one hold per millisecond, so the clock exceeds all past epochs.
  * If the clock was also set back, epochs seen in other peers' messages are the floor.
  */
-export function nextEpoch(turn: Turn): number {
-  const { table, live } = turn.state
-  return Math.max(table.epoch, live.epochSeen ?? 0, turn.at.wallMs - 1) + 1
+export function nextEpoch(transition: Transition): number {
+  const { table, live } = transition.state
+  return Math.max(table.epoch, live.epochSeen ?? 0, transition.at.wallMs - 1) + 1
 }
 
 /** Learns of epochs above the journal's from nested messages. Only those that this node signed itself are trusted. */
-export function noteOwnEpochs(turn: Turn, { body }: Signed<Message>): void {
-  const own = signedParts(body).filter(({ from }) => from === turn.options.self)
+export function noteOwnEpochs(transition: Transition, { body }: Signed<Message>): void {
+  const own = signedParts(body).filter(({ from }) => from === transition.options.self)
   const epoch = Math.max(0, ...own.map((part) => part.body.epoch))
-  if (epoch <= Math.max(turn.state.table.epoch, turn.state.live.epochSeen ?? 0)) return
-  turn.updateLive({ epochSeen: epoch })
+  if (epoch <= Math.max(transition.state.table.epoch, transition.state.live.epochSeen ?? 0)) return
+  transition.updateLive({ epochSeen: epoch })
 }
 
 /** The provider-signed messages nested in this one. Their signatures were verified with the envelope. */

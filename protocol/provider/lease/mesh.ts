@@ -15,7 +15,7 @@ import type {
 } from '../../messages/messages.ts'
 import type { LeaseRow, MemberState, Tunnel } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
-import { timerKey, type Turn } from '../turn.ts'
+import { timerKey, type Transition } from '../transition.ts'
 import { type TunnelEvent, TunnelPhase, TUNNEL_TRANSITIONS } from '../gang-phases.ts'
 
 /**
@@ -28,32 +28,32 @@ const SECRET_BYTES = 32
 const NO_TOKEN = new Uint8Array(0)
 
 /** Keys and device exist. The sandbox may still be starting. */
-export function onPrepared(turn: Turn, row: LeaseRow, report: Report & { type: 'prepared' }): void {
+export function onPrepared(transition: Transition, row: LeaseRow, report: Report & { type: 'prepared' }): void {
   const { lease } = row
-  if (turn.member(lease).prepared !== undefined || (row.phase !== LeasePhase.held && !isLive(row.phase))) return
+  if (transition.member(lease).prepared !== undefined || (row.phase !== LeasePhase.held && !isLive(row.phase))) return
   const { publicKey, endpoints } = report
   // Requesters up to 0.3.0 send no `isolation`, and count on a mesh that carries UDP too.
   const hints = pathHints(row.needs.isolation === undefined ? { ...report, streams: 0 } : report)
-  turn.updateMember(lease, { prepared: { publicKey, endpoints, ...hints } })
-  turn.span(row, 'sandbox', row.heldMono)
+  transition.updateMember(lease, { prepared: { publicKey, endpoints, ...hints } })
+  transition.span(row, 'sandbox', row.heldMono)
 }
 
 /**
  * Once the member is leased and prepared: joins the mesh, offers its tunnels, and answers offers that came too early.
  */
-export function settleMesh(turn: Turn, lease: string): void {
-  const row = turn.row(lease)
-  const { prepared, joinedMono, earlyOffers: early, commitBytes } = turn.member(lease)
+export function settleMesh(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
+  const { prepared, joinedMono, earlyOffers: early, commitBytes } = transition.member(lease)
   if (row?.commit === undefined || row.phase !== LeasePhase.leased || !prepared || joinedMono !== undefined) return
   const { members, head } = row.commit
-  const { self } = turn.options
+  const { self } = transition.options
   const named = members.map(meshMember)
   const proof = commitBytes === undefined ? {} : { commit: commitBytes }
-  turn.effects.push({ type: 'joinMesh', lease, epoch: row.epoch, self, members: named, head, ...proof })
-  const token = head === self ? { token: turn.at.rng.bytes(SECRET_BYTES) } : {}
-  turn.updateMember(lease, { joinedMono: turn.at.monoMs, earlyOffers: {}, ...token })
-  addTunnels(turn, lease, members)
-  for (const offer of Object.values(early)) onTunnelOffer(turn, row, offer)
+  transition.effects.push({ type: 'joinMesh', lease, epoch: row.epoch, self, members: named, head, ...proof })
+  const token = head === self ? { token: transition.at.rng.bytes(SECRET_BYTES) } : {}
+  transition.updateMember(lease, { joinedMono: transition.at.monoMs, earlyOffers: {}, ...token })
+  addTunnels(transition, lease, members)
+  for (const offer of Object.values(early)) onTunnelOffer(transition, row, offer)
 }
 
 export function meshMember({ peer, index, name, replaces }: Member): MeshMember {
@@ -61,77 +61,78 @@ export function meshMember({ peer, index, name, replaces }: Member): MeshMember 
 }
 
 /** Begins a tunnel to each of these members that is not lost. */
-export function addTunnels(turn: Turn, lease: string, members: readonly Member[]): void {
-  const { lost, tunnels } = turn.member(lease)
-  const others = members.filter(({ peer }) => peer !== turn.options.self && !lost.includes(peer))
-  const added = Object.fromEntries(others.map(({ peer }) => [peer, newTunnel(turn, peer)]))
-  turn.updateMember(lease, { tunnels: { ...tunnels, ...added } })
-  for (const { peer, initiate } of Object.values(added)) if (initiate) sendOffer(turn, lease, peer)
+export function addTunnels(transition: Transition, lease: string, members: readonly Member[]): void {
+  const { lost, tunnels } = transition.member(lease)
+  const others = members.filter(({ peer }) => peer !== transition.options.self && !lost.includes(peer))
+  const added = Object.fromEntries(others.map(({ peer }) => [peer, newTunnel(transition, peer)]))
+  transition.updateMember(lease, { tunnels: { ...tunnels, ...added } })
+  for (const { peer, initiate } of Object.values(added)) if (initiate) sendOffer(transition, lease, peer)
 }
 
-function newTunnel(turn: Turn, peer: PeerId): Tunnel {
-  const initiate = turn.compareHashes(turn.options.self, peer) < 0
-  const presharedKey = initiate ? turn.at.rng.bytes(SECRET_BYTES) : NO_TOKEN
+function newTunnel(transition: Transition, peer: PeerId): Tunnel {
+  const initiate = transition.compareHashes(transition.options.self, peer) < 0
+  const presharedKey = initiate ? transition.at.rng.bytes(SECRET_BYTES) : NO_TOKEN
   return { peer, phase: initiate ? TunnelPhase.offering : TunnelPhase.waiting, initiate, presharedKey }
 }
 
 /** Sends a TunnelOffer, and retransmits it until it is answered. */
-export function sendOffer(turn: Turn, lease: string, peer: PeerId): void {
-  const row = turn.row(lease)
-  const { tunnels, prepared } = turn.member(lease)
+export function sendOffer(transition: Transition, lease: string, peer: PeerId): void {
+  const row = transition.row(lease)
+  const { tunnels, prepared } = transition.member(lease)
   const tunnel = tunnels[peer]
   if (row === undefined || !isLive(row.phase) || tunnel?.phase !== TunnelPhase.offering || !prepared) return
   const { job, attempt, epoch } = row
   const { presharedKey } = tunnel
-  const token = ownToken(turn, row)
-  turn.send(peer, { type: 'tunnelOffer', job, attempt, epoch, ...prepared, presharedKey, token })
-  turn.scheduleRepeat(timerKey('offer', lease, peer))
+  const token = ownToken(transition, row)
+  transition.send(peer, { type: 'tunnelOffer', job, attempt, epoch, ...prepared, presharedKey, token })
+  transition.scheduleRepeat(timerKey('offer', lease, peer))
 }
 
 /**
  * At the responder: opens the tunnel, and answers once its device has the peer. A repeated offer gets another answer.
  */
-export function onTunnelOffer(turn: Turn, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
+export function onTunnelOffer(transition: Transition, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
   const { from, body } = message
   const { lease } = row
-  const state = turn.member(lease)
-  if (state.joinedMono === undefined) return keepEarlyOffer(turn, row, message)
+  const state = transition.member(lease)
+  if (state.joinedMono === undefined) return keepEarlyOffer(transition, row, message)
   const tunnel = state.tunnels[from]
   if (!isLive(row.phase) || tunnel === undefined || tunnel.initiate || body.epoch !== epochOf(row.commit, from))
-    return turn.drop(from, body, 'not from the pair’s initiator under its epoch')
-  if (isOpen(tunnel.phase)) return answerAgain(turn, row, tunnel)
-  if (move(turn, lease, tunnel, 'offered', body.presharedKey)) openTunnel(turn, row, from, body)
+    return transition.drop(from, body, 'not from the pair’s initiator under its epoch')
+  if (isOpen(tunnel.phase)) return answerAgain(transition, row, tunnel)
+  if (move(transition, lease, tunnel, 'offered', body.presharedKey)) openTunnel(transition, row, from, body)
 }
 
 /** A repeated offer means that the initiator has not opened its side yet, so the packet timeout restarts. */
-function answerAgain(turn: Turn, row: LeaseRow, tunnel: Tunnel): void {
-  if (tunnel.phase === TunnelPhase.open) replaceTunnel(turn, row.lease, { ...tunnel, openMono: turn.at.monoMs })
-  sendAnswer(turn, row, tunnel.peer)
+function answerAgain(transition: Transition, row: LeaseRow, tunnel: Tunnel): void {
+  if (tunnel.phase === TunnelPhase.open)
+    replaceTunnel(transition, row.lease, { ...tunnel, openMono: transition.at.monoMs })
+  sendAnswer(transition, row, tunnel.peer)
 }
 
-function keepEarlyOffer(turn: Turn, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
-  const { earlyOffers: early } = turn.member(row.lease)
+function keepEarlyOffer(transition: Transition, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
+  const { earlyOffers: early } = transition.member(row.lease)
   if (row.phase !== LeasePhase.held && row.phase !== LeasePhase.leased) return
   if (Object.keys(early).length >= MAX_EARLY_OFFERS && early[message.from] === undefined) return
-  turn.updateMember(row.lease, { earlyOffers: { ...early, [message.from]: message } })
+  transition.updateMember(row.lease, { earlyOffers: { ...early, [message.from]: message } })
 }
 
 /** At the initiator: the responder is ready, so this side of the tunnel can open. */
-export function onTunnelAnswer(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'tunnelAnswer'>): void {
-  const tunnel = turn.member(row.lease).tunnels[from]
+export function onTunnelAnswer(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'tunnelAnswer'>): void {
+  const tunnel = transition.member(row.lease).tunnels[from]
   if (!isLive(row.phase) || !tunnel?.initiate || body.epoch !== epochOf(row.commit, from))
-    return turn.drop(from, body, 'not from the pair’s responder under its epoch')
-  if (!move(turn, row.lease, tunnel, 'answered', tunnel.presharedKey)) return
-  turn.clearTimer(timerKey('offer', row.lease, from))
-  openTunnel(turn, row, from, body)
+    return transition.drop(from, body, 'not from the pair’s responder under its epoch')
+  if (!move(transition, row.lease, tunnel, 'answered', tunnel.presharedKey)) return
+  transition.clearTimer(timerKey('offer', row.lease, from))
+  openTunnel(transition, row, from, body)
 }
 
 /** Opens a tunnel with the exchanged keys. Addresses and allowed-ips come only from the signed member list. */
-function openTunnel(turn: Turn, row: LeaseRow, peer: PeerId, body: TunnelOffer | TunnelAnswer): void {
+function openTunnel(transition: Transition, row: LeaseRow, peer: PeerId, body: TunnelOffer | TunnelAnswer): void {
   const { lease, epoch, commit } = row
-  const { tunnels, token } = turn.member(lease)
+  const { tunnels, token } = transition.member(lease)
   const isHead = commit?.head === peer
-  if (isHead && token === undefined && body.token.length > 0) turn.updateMember(lease, { token: body.token })
+  if (isHead && token === undefined && body.token.length > 0) transition.updateMember(lease, { token: body.token })
   const index = commit?.members.find((member) => member.peer === peer)?.index ?? 0
   const { initiate = false, presharedKey = NO_TOKEN } = tunnels[peer] ?? {}
   const spec = {
@@ -144,7 +145,7 @@ function openTunnel(turn: Turn, row: LeaseRow, peer: PeerId, body: TunnelOffer |
     isHead,
     ...pathHints(body)
   }
-  turn.effects.push({ type: 'openTunnel', lease, epoch, peer: spec })
+  transition.effects.push({ type: 'openTunnel', lease, epoch, peer: spec })
 }
 
 /** Omits empty hints, so that messages without any do not grow. */
@@ -160,52 +161,59 @@ function pathHints({ relays = [], paths = 0, streams = 0 }: PathHints): PathHint
  * The peer is configured on the WireGuard device, so the responder can answer. A fallback to streams reports this a
  * second time.
  */
-export function onTunnelOpen(turn: Turn, row: LeaseRow, peer: PeerId): void {
-  const tunnel = turn.member(row.lease).tunnels[peer]
-  if (tunnel?.phase === TunnelPhase.open) return replaceTunnel(turn, row.lease, { ...tunnel, openMono: turn.at.monoMs })
-  if (!isLive(row.phase) || !tunnel || !move(turn, row.lease, tunnel, 'opened', tunnel.presharedKey)) return
-  turn.emit('tunnel:opened', row, { peer })
-  if (!tunnel.initiate) sendAnswer(turn, row, peer)
+export function onTunnelOpen(transition: Transition, row: LeaseRow, peer: PeerId): void {
+  const tunnel = transition.member(row.lease).tunnels[peer]
+  if (tunnel?.phase === TunnelPhase.open)
+    return replaceTunnel(transition, row.lease, { ...tunnel, openMono: transition.at.monoMs })
+  if (!isLive(row.phase) || !tunnel || !move(transition, row.lease, tunnel, 'opened', tunnel.presharedKey)) return
+  transition.emit('tunnel:opened', row, { peer })
+  if (!tunnel.initiate) sendAnswer(transition, row, peer)
 }
 
 /** The first authenticated packet has arrived: the two members reach each other. */
-export function onTunnelUp(turn: Turn, row: LeaseRow, peer: PeerId): void {
-  const tunnel = turn.member(row.lease).tunnels[peer]
-  if (!isLive(row.phase) || !tunnel || !move(turn, row.lease, tunnel, 'packet', tunnel.presharedKey)) return
-  turn.emit('tunnel:up', row, { peer })
-  checkMeshed(turn, row)
+export function onTunnelUp(transition: Transition, row: LeaseRow, peer: PeerId): void {
+  const tunnel = transition.member(row.lease).tunnels[peer]
+  if (!isLive(row.phase) || !tunnel || !move(transition, row.lease, tunnel, 'packet', tunnel.presharedKey)) return
+  transition.emit('tunnel:up', row, { peer })
+  checkMeshed(transition, row)
 }
 
-function sendAnswer(turn: Turn, row: LeaseRow, peer: PeerId): void {
-  const { prepared } = turn.member(row.lease)
+function sendAnswer(transition: Transition, row: LeaseRow, peer: PeerId): void {
+  const { prepared } = transition.member(row.lease)
   if (prepared === undefined) return
   const { job, attempt, epoch } = row
-  turn.send(peer, { type: 'tunnelAnswer', job, attempt, epoch, ...prepared, token: ownToken(turn, row) })
+  transition.send(peer, { type: 'tunnelAnswer', job, attempt, epoch, ...prepared, token: ownToken(transition, row) })
 }
 
 /** The attempt's Ray token if this member is the head. No other member passes it on. */
-function ownToken(turn: Turn, row: LeaseRow): Uint8Array {
-  return row.commit?.head === turn.options.self ? (turn.member(row.lease).token ?? NO_TOKEN) : NO_TOKEN
+function ownToken(transition: Transition, row: LeaseRow): Uint8Array {
+  return row.commit?.head === transition.options.self ? (transition.member(row.lease).token ?? NO_TOKEN) : NO_TOKEN
 }
 
-function move(turn: Turn, lease: string, tunnel: Tunnel, event: TunnelEvent, presharedKey: Uint8Array): boolean {
+function move(
+  transition: Transition,
+  lease: string,
+  tunnel: Tunnel,
+  event: TunnelEvent,
+  presharedKey: Uint8Array
+): boolean {
   const phase = TUNNEL_TRANSITIONS[tunnel.phase][event]
   if (phase === undefined) return false
-  const opened = event === 'opened' ? { openMono: turn.at.monoMs } : {}
-  replaceTunnel(turn, lease, { ...tunnel, phase, presharedKey, ...opened })
+  const opened = event === 'opened' ? { openMono: transition.at.monoMs } : {}
+  replaceTunnel(transition, lease, { ...tunnel, phase, presharedKey, ...opened })
   return true
 }
 
-function replaceTunnel(turn: Turn, lease: string, tunnel: Tunnel): void {
-  const { tunnels } = turn.member(lease)
-  turn.updateMember(lease, { tunnels: { ...tunnels, [tunnel.peer]: tunnel } })
+function replaceTunnel(transition: Transition, lease: string, tunnel: Tunnel): void {
+  const { tunnels } = transition.member(lease)
+  transition.updateMember(lease, { tunnels: { ...tunnels, [tunnel.peer]: tunnel } })
 }
 
-function checkMeshed(turn: Turn, row: LeaseRow): void {
-  const state = turn.member(row.lease)
+function checkMeshed(transition: Transition, row: LeaseRow): void {
+  const state = transition.member(row.lease)
   if (state.meshed || !isMeshed(state)) return
-  turn.updateMember(row.lease, { meshed: true })
-  if (!isRunning(row.phase)) turn.span(row, 'tunnel', state.joinedMono ?? turn.at.monoMs)
+  transition.updateMember(row.lease, { meshed: true })
+  if (!isRunning(row.phase)) transition.span(row, 'tunnel', state.joinedMono ?? transition.at.monoMs)
 }
 
 /** Whether a packet has come from every other member. */

@@ -5,7 +5,7 @@ import { endLease, endUnpaid, stopWork } from './ending.ts'
 import { advancedRunMs, unitIds, elapsedUnitMs, leaseTtlMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
 import type { LeaseRow } from '../state.ts'
 import { isRunning, LeasePhase } from '../lease-phases.ts'
-import { distinct, timerKey, type Turn } from '../turn.ts'
+import { distinct, timerKey, type Transition } from '../transition.ts'
 import { readDeposit } from './deposit.ts'
 import { hasDepositFor, hasVoucherFor } from './vouchers.ts'
 import { askGraceRenewal, billableUnitMs, isInPaidGrace } from './paid-grace.ts'
@@ -15,125 +15,126 @@ import { ADVANCE_USED_UP } from '../../fit/advance.ts'
  * Accepts a renewal if it is the newest of its signer, signs for more than before, and leaves less than the lease's ttl
  * unsigned. At most the time since Started counts.
  */
-export function onLeaseRenew(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'leaseRenew'>): void {
-  const problem = renewalProblem(turn, row, from, body)
-  if (problem !== undefined) return turn.drop(from, body, problem, { number: body.number })
+export function onLeaseRenew(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'leaseRenew'>): void {
+  const problem = renewalProblem(transition, row, from, body)
+  if (problem !== undefined) return transition.drop(from, body, problem, { number: body.number })
   const { lease, epoch } = row
   const revived = row.phase === LeasePhase.lapsed
-  const unitMs = Math.min(body.unitMs, billableUnitMs(turn, row))
-  if (!hasVoucherFor(turn, row, unitMs)) return turn.drop(from, body, 'no voucher pays for it')
-  if (!hasDepositFor(turn, row, unitMs)) {
+  const unitMs = Math.min(body.unitMs, billableUnitMs(transition, row))
+  if (!hasVoucherFor(transition, row, unitMs)) return transition.drop(from, body, 'no voucher pays for it')
+  if (!hasDepositFor(transition, row, unitMs)) {
     // The deposit may have been topped up. The next RenewAsk brings this renewal again.
-    readDeposit(turn, row)
-    return turn.drop(from, body, 'the deposit does not cover it')
+    readDeposit(transition, row)
+    return transition.drop(from, body, 'the deposit does not cover it')
   }
-  turn.record({
+  transition.record({
     type: 'provider/leaseRenewed',
     lease,
     epoch,
     by: from,
     number: body.number,
     unitMs,
-    mono: turn.at.monoMs
+    mono: transition.at.monoMs
   })
-  turn.emit(revived ? 'lease:revived' : 'lease:renewed', row, { units: unitIds(row), peer: from, unitMs })
+  transition.emit(revived ? 'lease:revived' : 'lease:renewed', row, { units: unitIds(row), peer: from, unitMs })
   // Repeating the stop moves its deadline.
-  if (row.phase === LeasePhase.stopping) return stopWork(turn, turn.row(lease) ?? row, true)
-  turn.clearTimers(lease, 'orphan')
-  startRenewalTimers(turn, row)
+  if (row.phase === LeasePhase.stopping) return stopWork(transition, transition.row(lease) ?? row, true)
+  transition.clearTimers(lease, 'orphan')
+  startRenewalTimers(transition, row)
 }
 
 function renewalProblem(
-  turn: Turn,
+  transition: Transition,
   row: LeaseRow,
   from: PeerId,
   body: MessageOf<'leaseRenew'>['body']
 ): string | undefined {
   const { numbers, unitMs } = row.renewals
-  const most = billableUnitMs(turn, row)
-  if (!isRunning(row.phase) && !isInPaidGrace(turn, row)) return 'the lease is not running'
+  const most = billableUnitMs(transition, row)
+  if (!isRunning(row.phase) && !isInPaidGrace(transition, row)) return 'the lease is not running'
   if (body.epoch !== row.epoch) return 'another epoch'
-  if (!signersOf(turn, row).includes(from)) return 'not the requester nor a delegate'
+  if (!signersOf(transition, row).includes(from)) return 'not the requester nor a delegate'
   if (body.number <= (numbers[from] ?? 0)) return 'not above the last number of this signer'
   if (Math.min(body.unitMs, most) <= unitMs) return 'no more than what was signed before'
-  if (most - body.unitMs >= maxUnsignedUnitMs(turn, row)) return 'leaves more than the lease’s ttl unsigned'
+  if (most - body.unitMs >= maxUnsignedUnitMs(transition, row)) return 'leaves more than the lease’s ttl unsigned'
   return undefined
 }
 
 /** After Started and each renewal: starts the timers for the lapse and for a late renewal. */
-export function startRenewalTimers(turn: Turn, { lease }: LeaseRow): void {
-  const row = turn.row(lease)
+export function startRenewalTimers(transition: Transition, { lease }: LeaseRow): void {
+  const row = transition.row(lease)
   if (row?.commit === undefined) return
   const longestMs = row.grant.payment === undefined ? Infinity : DEFAULT_TERMS.renewEveryMs
   const renewEveryMs = Math.min(row.commit.terms.renewEveryMs, longestMs)
-  const unsigned = unsignedMs(turn, row)
-  turn.setTimer(timerKey('lapse', lease), untilLapseMs(turn, row))
-  turn.setTimer(timerKey('late', lease), Math.max(ASK_EVERY_MS, renewEveryMs + RENEWAL_LATE_MS - unsigned))
-  turn.updateMember(lease, { renewAsks: 0 })
+  const unsigned = unsignedMs(transition, row)
+  transition.setTimer(timerKey('lapse', lease), untilLapseMs(transition, row))
+  transition.setTimer(timerKey('late', lease), Math.max(ASK_EVERY_MS, renewEveryMs + RENEWAL_LATE_MS - unsigned))
+  transition.updateMember(lease, { renewAsks: 0 })
 }
 
-function untilLapseMs(turn: Turn, row: LeaseRow): number {
-  return maxUnsignedUnitMs(turn, row) / row.grant.units.length - unsignedMs(turn, row)
+function untilLapseMs(transition: Transition, row: LeaseRow): number {
+  return maxUnsignedUnitMs(transition, row) / row.grant.units.length - unsignedMs(transition, row)
 }
 
 /** Asks the next signer for a renewal: the requester, then each delegate, with exponential backoff between rounds. */
-export function askRenewal(turn: Turn, row: LeaseRow): void {
-  if (!isRunning(row.phase)) return askGraceRenewal(turn, row)
+export function askRenewal(transition: Transition, row: LeaseRow): void {
+  if (!isRunning(row.phase)) return askGraceRenewal(transition, row)
   const { lease, job, attempt, epoch } = row
-  const signers = signersOf(turn, row)
-  const { renewAsks: asked } = turn.member(lease)
+  const signers = signersOf(transition, row)
+  const { renewAsks: asked } = transition.member(lease)
   const to = signers[asked % signers.length] ?? row.requester
-  turn.send(to, { type: 'renewAsk', job, attempt, epoch, unitMs: elapsedUnitMs(turn, row) })
-  turn.updateMember(lease, { renewAsks: asked + 1 })
+  transition.send(to, { type: 'renewAsk', job, attempt, epoch, unitMs: elapsedUnitMs(transition, row) })
+  transition.updateMember(lease, { renewAsks: asked + 1 })
   const round = Math.floor(asked / signers.length)
   // Without an advance, a paid lease has too little time left to back off.
-  const hasTime = row.grant.payment === undefined || untilLapseMs(turn, row) > leaseTtlMs(row) + MAX_ASK_ROUND_MS
+  const hasTime = row.grant.payment === undefined || untilLapseMs(transition, row) > leaseTtlMs(row) + MAX_ASK_ROUND_MS
   const roundEnds = hasTime && (asked + 1) % signers.length === 0
-  turn.setTimer(
+  transition.setTimer(
     timerKey('late', lease),
     roundEnds ? Math.min(MAX_ASK_ROUND_MS, ASK_EVERY_MS * 2 ** Math.min(round, 8)) : ASK_EVERY_MS
   )
 }
 
 /** If the peer that was asked last refuses, the next one is asked at once. */
-export function onAskRefused(turn: Turn, row: LeaseRow, from: PeerId): void {
-  const signers = signersOf(turn, row)
-  const { renewAsks: asked } = turn.member(row.lease)
+export function onAskRefused(transition: Transition, row: LeaseRow, from: PeerId): void {
+  const signers = signersOf(transition, row)
+  const { renewAsks: asked } = transition.member(row.lease)
   const wasLast = asked > 0 && signers[(asked - 1) % signers.length] === from
-  if (wasLast && asked % signers.length !== 0) askRenewal(turn, row)
+  if (wasLast && asked % signers.length !== 0) askRenewal(transition, row)
 }
 
 /** Delegates sign neither for money nor for their own lease. A requester may sign for its own provider. */
-function signersOf(turn: Turn, row: LeaseRow): PeerId[] {
+function signersOf(transition: Transition, row: LeaseRow): PeerId[] {
   if (row.grant.payment !== undefined) return [row.requester]
-  const delegates = (row.commit?.delegates ?? []).filter((peer) => peer !== turn.options.self)
+  const delegates = (row.commit?.delegates ?? []).filter((peer) => peer !== transition.options.self)
   return distinct([row.requester, ...delegates])
 }
 
 /** No renewal has arrived within the lease's TTL. A paid lease ends; any other continues, unbilled. */
-export function lapse(turn: Turn, row: LeaseRow): void {
+export function lapse(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.running || row.commit === undefined) return
-  if (row.grant.payment !== undefined) return endUnpaid(turn, row, unpaidDetail(turn, row))
+  if (row.grant.payment !== undefined) return endUnpaid(transition, row, unpaidDetail(transition, row))
   const { lease, epoch, commit } = row
-  turn.record({ type: 'provider/leaseLapsed', lease, epoch, mono: turn.at.monoMs })
-  turn.emit('lease:lapsed', row, { units: unitIds(row) })
-  turn.setTimer(timerKey('orphan', lease), Math.max(1, commit.terms.orphanMs - leaseTtlMs(row)))
+  transition.record({ type: 'provider/leaseLapsed', lease, epoch, mono: transition.at.monoMs })
+  transition.emit('lease:lapsed', row, { units: unitIds(row) })
+  transition.setTimer(timerKey('orphan', lease), Math.max(1, commit.terms.orphanMs - leaseTtlMs(row)))
 }
 
-function unpaidDetail(turn: Turn, row: LeaseRow): string {
+function unpaidDetail(transition: Transition, row: LeaseRow): string {
   const { length } = row.grant.units
-  const unsignedUnitMs = maxUnsignedUnitMs(turn, row)
-  const advancedUnitMs = length * advancedRunMs(turn, row) - row.renewals.unitMs
+  const unsignedUnitMs = maxUnsignedUnitMs(transition, row)
+  const advancedUnitMs = length * advancedRunMs(transition, row) - row.renewals.unitMs
   if (advancedUnitMs > 0 && advancedUnitMs <= unsignedUnitMs) return ADVANCE_USED_UP
   return `no payment for ${Math.round(unsignedUnitMs / length / 1000)} s`
 }
 
 /** Ends an abandoned lease: one with no renewal and no message from the lead for `orphanMs`. */
-export function checkOrphan(turn: Turn, row: LeaseRow): void {
+export function checkOrphan(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return
   const { terms, driver } = row.commit
-  const heard = turn.member(row.lease).heard[driver] ?? row.startedMono ?? turn.at.monoMs
-  const alone = driver !== turn.options.self && turn.at.monoMs - heard >= terms.orphanMs
-  if (alone) return endLease(turn, row, EndCause.lapsed, 'neither a signature nor the driver’s member for orphanMs')
-  turn.setTimer(timerKey('orphan', row.lease), ORPHAN_CHECK_MS)
+  const heard = transition.member(row.lease).heard[driver] ?? row.startedMono ?? transition.at.monoMs
+  const alone = driver !== transition.options.self && transition.at.monoMs - heard >= terms.orphanMs
+  if (alone)
+    return endLease(transition, row, EndCause.lapsed, 'neither a signature nor the driver’s member for orphanMs')
+  transition.setTimer(timerKey('orphan', row.lease), ORPHAN_CHECK_MS)
 }

@@ -8,7 +8,7 @@ import { unitIds } from '../units.ts'
 import { startRenewalTimers } from './renewal.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
-import { timerKey, type Turn } from '../turn.ts'
+import { timerKey, type Transition } from '../transition.ts'
 import { isMeshed, isOpen } from './mesh.ts'
 import { rankField, startRank } from './ranks.ts'
 import { isReplacement } from '../../messages/roster.ts'
@@ -18,92 +18,105 @@ import { isFunded } from './deposit.ts'
  * Starts Ray: on the head once it has joined the mesh, and on a worker once its tunnel to the head is open and it has
  * the token. Workers need not wait for a packet, because Ray waits for the head itself and runs its imports meanwhile.
  */
-export function settleWork(turn: Turn, lease: string): void {
-  const row = turn.row(lease)
-  const { joinedMono, work, token, tunnels } = turn.member(lease)
+export function settleWork(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
+  const { joinedMono, work, token, tunnels } = transition.member(lease)
   if (row?.phase !== LeasePhase.leased || !row.commit || joinedMono === undefined || work !== 'none' || !token) return
   const { head } = row.commit
-  const isHead = head === turn.options.self
+  const isHead = head === transition.options.self
   const toHead = tunnels[head]
   if (!isHead && (toHead === undefined || !isOpen(toHead.phase))) return
-  turn.effects.push({ type: 'startWork', lease, epoch: row.epoch, role: isHead ? 'head' : 'worker', token })
-  turn.updateMember(lease, { work: 'starting', workMono: turn.at.monoMs })
-  turn.emit('work:started', row, { units: unitIds(row), role: isHead ? 'head' : 'worker' })
+  transition.effects.push({ type: 'startWork', lease, epoch: row.epoch, role: isHead ? 'head' : 'worker', token })
+  transition.updateMember(lease, { work: 'starting', workMono: transition.at.monoMs })
+  transition.emit('work:started', row, { units: unitIds(row), role: isHead ? 'head' : 'worker' })
 }
 
 /** Ray runs on this member. */
-export function onWorkReady(turn: Turn, row: LeaseRow): void {
-  const { work, workMono } = turn.member(row.lease)
+export function onWorkReady(transition: Transition, row: LeaseRow): void {
+  const { work, workMono } = transition.member(row.lease)
   if (work !== 'starting' || !isLive(row.phase)) return
-  turn.updateMember(row.lease, { work: 'ready' })
-  turn.span(row, row.commit?.head === turn.options.self ? 'head' : 'workers', workMono)
+  transition.updateMember(row.lease, { work: 'ready' })
+  transition.span(row, row.commit?.head === transition.options.self ? 'head' : 'workers', workMono)
 }
 
 /** Once Ray runs and a packet has come from every other member: sends Ready to the lead, repeated until Started or the end. */
-export function settleReady(turn: Turn, lease: string): void {
-  const row = turn.row(lease)
-  const state = turn.member(lease)
+export function settleReady(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
+  const state = transition.member(lease)
   if (row?.phase !== LeasePhase.leased || !row.commit || state.readySent || state.work !== 'ready' || !isMeshed(state))
     return
-  if (!isFunded(turn, row)) return
-  turn.updateMember(lease, { readySent: true })
-  if (row.commit.driver === turn.options.self) return recordOwnReady(turn, row)
-  sendReady(turn, row)
+  if (!isFunded(transition, row)) return
+  transition.updateMember(lease, { readySent: true })
+  if (row.commit.driver === transition.options.self) return recordOwnReady(transition, row)
+  sendReady(transition, row)
 }
 
-function recordOwnReady(turn: Turn, row: LeaseRow): void {
+function recordOwnReady(transition: Transition, row: LeaseRow): void {
   const { lease, epoch } = row
-  turn.record({ type: 'provider/gangReady', lease, epoch, peer: turn.options.self, ready: turn.signed(leaseOf(row)) })
+  transition.record({
+    type: 'provider/gangReady',
+    lease,
+    epoch,
+    peer: transition.options.self,
+    ready: transition.signed(leaseOf(row))
+  })
 }
 
 /** Sends Ready and schedules its retransmission. */
-export function sendReady(turn: Turn, row: LeaseRow): void {
+export function sendReady(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased || row.commit === undefined) return
   const { lease, job, attempt, epoch } = row
-  turn.send(row.commit.driver, { type: 'ready', job, attempt, epoch, lease: turn.signed(leaseOf(row)) })
-  turn.scheduleRepeat(timerKey('ready', lease))
+  transition.send(row.commit.driver, { type: 'ready', job, attempt, epoch, lease: transition.signed(leaseOf(row)) })
+  transition.scheduleRepeat(timerKey('ready', lease))
 }
 
 /** Handles the lead's Started, which must contain every member's lease under the same Commit. Billing begins here. */
-export function onStarted(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'started'>): void {
+export function onStarted(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'started'>): void {
   const { commit } = row
-  if (commit === undefined || from !== commit.driver || from === turn.options.self) return
-  if (isRunning(row.phase)) return confirmStarted(turn, row)
+  if (commit === undefined || from !== commit.driver || from === transition.options.self) return
+  if (isRunning(row.phase)) return confirmStarted(transition, row)
   // A lead can get this member's Lease from the requester, without its Ready.
-  if (!isLive(row.phase) || !isFunded(turn, row)) return
+  if (!isLive(row.phase) || !isFunded(transition, row)) return
   // The others started under an earlier Commit, and did not wait for a replacement.
-  const isJoining = isReplacement(commit, turn.options.self)
-  if (isJoining && !turn.member(row.lease).readySent) return
+  const isJoining = isReplacement(commit, transition.options.self)
+  if (isJoining && !transition.member(row.lease).readySent) return
   const missing = isJoining
     ? undefined
     : commit.members.find(({ peer }) => !body.leases.some((lease) => isLeaseOf(row, peer, lease)))
-  if (missing !== undefined) return turn.emitDropped('started', 'lacks a lease', { peer: missing.peer, job: row.job })
+  if (missing !== undefined)
+    return transition.emitDropped('started', 'lacks a lease', { peer: missing.peer, job: row.job })
   const { lease, epoch } = row
-  turn.record({ type: 'provider/leaseStarted', lease, epoch, mono: turn.at.monoMs, wall: turn.at.wallMs })
-  turn.clearTimers(lease, 'ready', 'withdraw')
+  transition.record({
+    type: 'provider/leaseStarted',
+    lease,
+    epoch,
+    mono: transition.at.monoMs,
+    wall: transition.at.wallMs
+  })
+  transition.clearTimers(lease, 'ready', 'withdraw')
   if (commit.perNode) {
-    startRank(turn, row, commit)
-    turn.emit('program:started', row, { members: commit.members.length, ...rankField(turn, commit) })
+    startRank(transition, row, commit)
+    transition.emit('program:started', row, { members: commit.members.length, ...rankField(transition, commit) })
   }
-  startRunningTimers(turn, row)
-  const running = turn.row(lease)
-  if (running !== undefined) confirmStarted(turn, running)
+  startRunningTimers(transition, row)
+  const running = transition.row(lease)
+  if (running !== undefined) confirmStarted(transition, running)
 }
 
 /** Sends a heartbeat that tells the lead that its Started has arrived. */
-function confirmStarted(turn: Turn, row: LeaseRow): void {
+function confirmStarted(transition: Transition, row: LeaseRow): void {
   if (row.commit === undefined) return
-  const count = Math.max(1, turn.member(row.lease).beats)
-  turn.send(row.commit.driver, { type: 'heartbeat', job: row.job, attempt: row.attempt, epoch: row.epoch, count })
+  const count = Math.max(1, transition.member(row.lease).beats)
+  transition.send(row.commit.driver, { type: 'heartbeat', job: row.job, attempt: row.attempt, epoch: row.epoch, count })
 }
 
 /** After Started: starts the timers for the term, the lapse and a late renewal. */
-export function startRunningTimers(turn: Turn, row: LeaseRow): void {
+export function startRunningTimers(transition: Transition, row: LeaseRow): void {
   if (row.commit === undefined) return
   // The owner's limit caps jobs that declare no duration.
-  const { maxTermMs = Infinity } = turn.state.live.settings ?? {}
-  turn.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, maxTermMs))
-  startRenewalTimers(turn, row)
+  const { maxTermMs = Infinity } = transition.state.live.settings ?? {}
+  transition.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, maxTermMs))
+  startRenewalTimers(transition, row)
 }
 
 /** Whether this is the peer's own lease in the same attempt, with the epoch of its grant and the same Commit. */
@@ -114,26 +127,26 @@ export function isLeaseOf(about: LeaseRow | Gang, peer: string, { from, body }: 
 }
 
 /** There was no Started within `phaseTimeoutMs`. Asks the lead to cancel Ready. */
-export function withdraw(turn: Turn, row: LeaseRow): void {
+export function withdraw(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased || row.commit === undefined) return
   const { lease, epoch } = row
-  turn.record({ type: 'provider/leaseWithdrawing', lease, epoch, mono: turn.at.monoMs })
-  turn.clearTimers(lease, 'ready')
-  turn.setTimer(timerKey('phase', lease), WITHDRAW_MS)
-  sendWithdraw(turn, lease)
+  transition.record({ type: 'provider/leaseWithdrawing', lease, epoch, mono: transition.at.monoMs })
+  transition.clearTimers(lease, 'ready')
+  transition.setTimer(timerKey('phase', lease), WITHDRAW_MS)
+  sendWithdraw(transition, lease)
 }
 
 /** Sends Withdraw and schedules its retransmission. */
-export function sendWithdraw(turn: Turn, lease: string): void {
-  const row = turn.row(lease)
+export function sendWithdraw(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
   if (row?.phase !== LeasePhase.withdrawing || row.commit === undefined) return
   const { job, attempt, epoch } = row
-  turn.send(row.commit.driver, { type: 'withdraw', job, attempt, epoch })
-  turn.scheduleRepeat(timerKey('withdraw', lease))
+  transition.send(row.commit.driver, { type: 'withdraw', job, attempt, epoch })
+  transition.scheduleRepeat(timerKey('withdraw', lease))
 }
 
 /** The lead agrees: nothing was started, and nothing is billed. */
-export function onWithdrawn(turn: Turn, row: LeaseRow, from: string): void {
+export function onWithdrawn(transition: Transition, row: LeaseRow, from: string): void {
   if (row.phase !== LeasePhase.withdrawing || from !== row.commit?.driver) return
-  endLease(turn, row, EndCause.withdrawn, 'not started within the phase timeout')
+  endLease(transition, row, EndCause.withdrawn, 'not started within the phase timeout')
 }

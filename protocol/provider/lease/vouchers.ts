@@ -5,21 +5,21 @@ import { type Channel, WITHDRAW_DELAY_MS } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'
 import { accountOf, earnedBy } from '../channels.ts'
 import type { LeaseRow, ProviderTable } from '../state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 /** An outage of the RPC endpoint ends no lease, until it could hide a withdrawal that leaves little time to claim. */
 const BALANCE_VALID_MS = WITHDRAW_DELAY_MS / 7
 
 /** Journals a higher voucher, even if its message is then dropped or its lease is forgotten. */
-export function keepVoucher(turn: Turn, row: LeaseRow | undefined, from: PeerId, voucher: Voucher): void {
-  const { table } = turn.state
+export function keepVoucher(transition: Transition, row: LeaseRow | undefined, from: PeerId, voucher: Voucher): void {
+  const { table } = transition.state
   // Accounts are kept forever, so only a lease that started, and thus had a deposit, can open one.
   const candidates: Array<{ channel?: Channel }> =
     row?.startedAt === undefined ? Object.values(table.channels ?? {}) : [row]
   for (const { channel } of candidates) {
     if (channel?.requester !== from || voucher.totalMicro <= signedMicro(table, channel)) continue
-    if (turn.options.vouchers?.verify(channel, voucher) === true)
-      return turn.record({ type: 'provider/voucherKept', channel, voucher })
+    if (transition.options.vouchers?.verify(channel, voucher) === true)
+      return transition.record({ type: 'provider/voucherKept', channel, voucher })
   }
 }
 
@@ -28,27 +28,27 @@ function signedMicro(table: ProviderTable, channel: Channel): number {
 }
 
 /** Whether the best voucher pays for this usage of the lease, on top of the channel's other leases. */
-export function hasVoucherFor({ state: { table } }: Turn, row: LeaseRow, unitMs: number): boolean {
+export function hasVoucherFor({ state: { table } }: Transition, row: LeaseRow, unitMs: number): boolean {
   return row.channel === undefined || earnedWith(table, row.channel, row, unitMs) <= signedMicro(table, row.channel)
 }
 
 /** Whether the deposit covers the same sum. */
-export function hasDepositFor(turn: Turn, row: LeaseRow, unitMs: number): boolean {
+export function hasDepositFor(transition: Transition, row: LeaseRow, unitMs: number): boolean {
   if (row.channel === undefined) return true
-  const { deposit } = turn.member(row.lease)
-  if (deposit === undefined || turn.at.monoMs - deposit.readMono > BALANCE_VALID_MS) return false
-  return earnedWith(turn.state.table, row.channel, row, unitMs) <= deposit.balanceMicro
+  const { deposit } = transition.member(row.lease)
+  if (deposit === undefined || transition.at.monoMs - deposit.readMono > BALANCE_VALID_MS) return false
+  return earnedWith(transition.state.table, row.channel, row, unitMs) <= deposit.balanceMicro
 }
 
 /**
  * Whether a receipt is paid. If the deposit seems too small, it is read again for the next answer. After a restart no
  * balance is known, and the voucher suffices.
  */
-export function checkReceiptPaid(turn: Turn, row: LeaseRow, unitMs: number): boolean {
+export function checkReceiptPaid(transition: Transition, row: LeaseRow, unitMs: number): boolean {
   if (row.channel === undefined) return true
-  if (turn.member(row.lease).deposit === undefined || hasDepositFor(turn, row, unitMs))
-    return hasVoucherFor(turn, row, unitMs)
-  turn.effects.push({ type: 'readChannel', channel: row.channel })
+  if (transition.member(row.lease).deposit === undefined || hasDepositFor(transition, row, unitMs))
+    return hasVoucherFor(transition, row, unitMs)
+  transition.effects.push({ type: 'readChannel', channel: row.channel })
   return false
 }
 
@@ -56,14 +56,14 @@ function earnedWith(table: ProviderTable, channel: Channel, row: LeaseRow, unitM
   return accountOf(table, channel).earnedMicro - earnedBy(row) + costMicro(row.grant.priceMicroPerGpuHour, unitMs)
 }
 
-/** Logs each channel whose voucher or earnings have changed in this turn. */
-export function emitAccounts(turn: Turn, before: ProviderTable): void {
-  const { channels } = turn.state.table
+/** Logs each channel whose voucher or earnings have changed in this transition. */
+export function emitAccounts(transition: Transition, before: ProviderTable): void {
+  const { channels } = transition.state.table
   if (channels === before.channels) return
   for (const [channel, account] of Object.entries(channels ?? {})) {
     if (account === before.channels?.[channel] || account.voucher === undefined) continue
     const { totalMicro } = account.voucher
     const earnedMicro = Math.min(account.earnedMicro, totalMicro)
-    turn.effects.push({ type: 'emit', event: { event: 'voucher:accepted', channel, totalMicro, earnedMicro } })
+    transition.effects.push({ type: 'emit', event: { event: 'voucher:accepted', channel, totalMicro, earnedMicro } })
   }
 }

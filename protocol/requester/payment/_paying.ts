@@ -54,7 +54,7 @@ export class Payer extends Script {
     return this.report({ type: 'channelRead', channel: channelTo(peer), funds })
   }
 
-  /** Answers the last turn's requests to the wallet. */
+  /** Answers the last transition's requests to the wallet. */
   chain(): this {
     for (const effect of this.effects) {
       if (effect.type === 'readChannel') this.read(effect.channel.provider).chain()

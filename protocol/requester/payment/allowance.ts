@@ -11,7 +11,7 @@ import { CREDITS, monthOf, TEST_CURRENCY } from '../../payment/money.ts'
 import { relationOf } from '../audience.ts'
 import type { Allowance, Job } from '../job.ts'
 import { lastStarted } from '../losses.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import {
   costOfMs,
   isPaid,
@@ -34,7 +34,7 @@ const MIN_PAID_MS = 2 * MAX_UNPAID_MS
 
 export type Unpayable = Mismatch & { field: Obstacle }
 
-export type Payer = Pick<Turn, 'state'>
+export type Payer = Pick<Transition, 'state'>
 export type PayingJob = { spec: Pick<JobSpec, 'needs' | 'only'> }
 
 /** The job's requirements with what this node can pay now, whatever the submission claimed. */
@@ -51,13 +51,17 @@ export function limitMicro({ state: { policy } }: Payer, currency: Currency): nu
 }
 
 /** What is left of the month's limit after the reserves. Negative if the limit was lowered. */
-export function limitRoom(turn: Payer & { at: Pick<Turn['at'], 'wallMs'> }, currency: Currency): number {
-  const leases = openLeases(turn.state).filter(({ member }) => member.payment.currency === currency)
-  return limitMicro(turn, currency) - spentMicro(turn.state, monthOf(turn.at.wallMs), currency) - reserveMicro(leases)
+export function limitRoom(transition: Payer & { at: Pick<Transition['at'], 'wallMs'> }, currency: Currency): number {
+  const leases = openLeases(transition.state).filter(({ member }) => member.payment.currency === currency)
+  return (
+    limitMicro(transition, currency) -
+    spentMicro(transition.state, monthOf(transition.at.wallMs), currency) -
+    reserveMicro(leases)
+  )
 }
 
 /** The same for a provider's ceiling. A statement has none, since its reader decides whether to pay. */
-export function trustRoom({ state }: Turn, peer: PeerId, { currency, chain }: Payment): number {
+export function trustRoom({ state }: Transition, peer: PeerId, { currency, chain }: Payment): number {
   if (chain === undefined) return Infinity
   const ceiling = state.trust?.ceilingsMicro[peer] ?? state.trust?.newcomerMicro ?? 0
   const leases = openLeases(state).filter(({ member }) => member.peer === peer && member.payment.chain === chain)
@@ -65,7 +69,11 @@ export function trustRoom({ state }: Turn, peer: PeerId, { currency, chain }: Pa
 }
 
 /** The deposits, also requested ones, that are neither spent nor reserved nor on their way back. */
-export function idleMicro({ state }: Turn, currency: Currency, counts: (account: ChannelAccount) => boolean): number {
+export function idleMicro(
+  { state }: Transition,
+  currency: Currency,
+  counts: (account: ChannelAccount) => boolean
+): number {
   return outgoingChannels(state)
     .filter((account) => account.currency === currency && !account.isWithdrawing && counts(account))
     .reduce((sum, { channel, balanceMicro, signedMicro }) => {
@@ -76,42 +84,43 @@ export function idleMicro({ state }: Turn, currency: Currency, counts: (account:
 
 /** What is idle in a provider's newest channel, and in all other channels. */
 export function idleDeposits(
-  turn: Turn,
+  transition: Transition,
   peer: PeerId,
   currency: Currency,
   chain: string
 ): { hereMicro: number; elsewhereMicro: number } {
-  const newest = newestAccount(turn.state, peer, chain)
+  const newest = newestAccount(transition.state, peer, chain)
   return {
-    hereMicro: idleMicro(turn, currency, (account) => account === newest),
-    elsewhereMicro: idleMicro(turn, currency, (account) => account !== newest)
+    hereMicro: idleMicro(transition, currency, (account) => account === newest),
+    elsewhereMicro: idleMicro(transition, currency, (account) => account !== newest)
   }
 }
 
-export function allowanceAt(turn: Turn, peer: PeerId, payment: Payment): Allowance {
+export function allowanceAt(transition: Transition, peer: PeerId, payment: Payment): Allowance {
   const { currency, chain } = payment
-  const limit: Allowance = { micro: limitRoom(turn, currency), by: 'limit' }
+  const limit: Allowance = { micro: limitRoom(transition, currency), by: 'limit' }
   if (chain === undefined) return limit
-  const { hereMicro, elsewhereMicro } = idleDeposits(turn, peer, currency, chain)
+  const { hereMicro, elsewhereMicro } = idleDeposits(transition, peer, currency, chain)
   const others: Allowance[] = [
-    { micro: trustRoom(turn, peer, payment), by: 'trust' },
+    { micro: trustRoom(transition, peer, payment), by: 'trust' },
     { micro: Math.max(hereMicro, limit.micro - elsewhereMicro), by: 'deposits' }
   ]
   return others.reduce((least, each) => (each.micro < least.micro ? each : least), limit)
 }
 
 /** Why this node does not pay for a bid or grant. Undefined if it does. */
-export function paymentMismatch(turn: Turn, job: Job, peer: PeerId, bid: Priced): Unpayable | undefined {
+export function paymentMismatch(transition: Transition, job: Job, peer: PeerId, bid: Priced): Unpayable | undefined {
   if (!isPaid(bid)) return ceilingMismatch(job, bid)
   const { currency, chain } = bid.payment
-  const unwanted = methodMismatch(turn, job, peer, bid.payment) ?? ceilingMismatch(job, bid)
+  const unwanted = methodMismatch(transition, job, peer, bid.payment) ?? ceilingMismatch(job, bid)
   if (unwanted !== undefined) return unwanted
-  if (chain === undefined) return limitMismatch(turn, job, [bid])
-  if (newestAccount(turn.state, peer, chain)?.isWithdrawing === true) return unpayable('withdrawal', '', 'pending')
+  if (chain === undefined) return limitMismatch(transition, job, [bid])
+  if (newestAccount(transition.state, peer, chain)?.isWithdrawing === true)
+    return unpayable('withdrawal', '', 'pending')
   const tooMuch =
-    limitMismatch(turn, job, [bid]) ?? shortfall(allowanceAt(turn, peer, bid.payment), job, [bid], currency)
+    limitMismatch(transition, job, [bid]) ?? shortfall(allowanceAt(transition, peer, bid.payment), job, [bid], currency)
   if (tooMuch !== undefined) return tooMuch
-  const check = turn.state.trust === undefined ? 'pending' : gpuCheck(turn.state.trust, peer, bid.units)
+  const check = transition.state.trust === undefined ? 'pending' : gpuCheck(transition.state.trust, peer, bid.units)
   return check === 'passed' ? undefined : unpayable('gpuCheck', '', check)
 }
 
@@ -140,11 +149,11 @@ export function ceilingMismatch({ spec }: Job, { priceMicroPerGpuHour, payment }
 }
 
 /** Set if these members together cost more than is left of the monthly limit, or of the job's own. */
-export function limitMismatch(turn: Turn, job: Job, members: readonly Priced[]): Unpayable | undefined {
+export function limitMismatch(transition: Transition, job: Job, members: readonly Priced[]): Unpayable | undefined {
   const paid = members.filter(isPaid)
   const currency = paid[0]?.payment.currency
   if (currency === undefined) return undefined
-  const roomMicro = limitRoom(turn, currency)
+  const roomMicro = limitRoom(transition, currency)
   return (
     shortfall({ micro: roomMicro, by: 'limit' }, job, paid, currency) ??
     shortfall({ micro: costRoom(job), by: 'maxCost' }, job, paid, currency) ??

@@ -1,7 +1,7 @@
 /** Has the node benchmark the GPUs of bidders before they are paid through a channel. */
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import type { Job } from '../job.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { paymentMismatch } from './allowance.ts'
 
 /** Longer than a benchmark may take, and shorter than a bid is valid. */
@@ -10,20 +10,20 @@ const POLL_MS = 1_000
 
 /** Asks for those bids that lack nothing else, and returns whether there are any. The answer is a `trust` report. */
 export function requestBenchmarks(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   bids: ReadonlyArray<Pick<ReceivedBid, 'peer' | 'bid'>>
 ): boolean {
   const unmeasured = bids.filter(({ peer, bid }) => {
-    const { field, have } = paymentMismatch(turn, job, peer, bid) ?? {}
+    const { field, have } = paymentMismatch(transition, job, peer, bid) ?? {}
     return (
       field === 'gpuCheck' &&
       have === 'pending' &&
-      turn.allows(job, peer) &&
+      transition.allows(job, peer) &&
       bidFault(job.spec.needs, bid) === undefined
     )
   })
-  for (const { peer, bid } of unmeasured) turn.emit(job, 'provider:unmeasured', { peer, units: bid.units })
+  for (const { peer, bid } of unmeasured) transition.emit(job, 'provider:unmeasured', { peer, units: bid.units })
   return unmeasured.length > 0
 }
 
@@ -31,11 +31,15 @@ export function requestBenchmarks(
  * Keeps bidding open if the job needs a bidder that is being measured. Other bidders are measured too, or a newcomer
  * would never get a job.
  */
-export function awaitsBenchmark(turn: Turn, job: Job, hasGang: boolean): boolean {
-  const { bids, benchmarkMonoMs = turn.at.monoMs } = turn.live(job.job)
-  if (!requestBenchmarks(turn, job, Object.values(bids)) || hasGang || turn.at.monoMs - benchmarkMonoMs >= WAIT_MS)
+export function awaitsBenchmark(transition: Transition, job: Job, hasGang: boolean): boolean {
+  const { bids, benchmarkMonoMs = transition.at.monoMs } = transition.live(job.job)
+  if (
+    !requestBenchmarks(transition, job, Object.values(bids)) ||
+    hasGang ||
+    transition.at.monoMs - benchmarkMonoMs >= WAIT_MS
+  )
     return false
-  turn.updateLive(job.job, { benchmarkMonoMs })
-  turn.timer(POLL_MS, job.job, 'phase')
+  transition.updateLive(job.job, { benchmarkMonoMs })
+  transition.timer(POLL_MS, job.job, 'phase')
   return true
 }

@@ -4,7 +4,7 @@ import type { LeaseGrant, Member, Signed } from '../../messages/messages.ts'
 import { type Channel, channelKey, type ChannelReport, MAX_UNPAID_MS } from '../../payment/channel.ts'
 import type { GangMember, Job, PlanRow } from '../job.ts'
 import type { ChannelAccount, RequesterState } from '../state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import {
   accountOf,
   costOfMs,
@@ -32,7 +32,7 @@ const FUND_AGAIN_MS = 60_000
 
 /** How an accepted grant is paid. */
 export function paymentOf(
-  { state: { wallet }, context }: Turn,
+  { state: { wallet }, context }: Transition,
   { from, body: { payment, payee } }: Signed<LeaseGrant>
 ): Pick<GangMember, 'payment' | 'channel'> {
   if (payment === undefined) return {}
@@ -46,9 +46,9 @@ export function paymentOf(
 }
 
 /** After a Commit. Each channel is read before any deposit, since its provider may have refunded the last one. */
-export function openChannels(turn: Turn, members: readonly Member[]): void {
+export function openChannels(transition: Transition, members: readonly Member[]): void {
   for (const { grant } of members) {
-    const { payment, channel } = paymentOf(turn, grant)
+    const { payment, channel } = paymentOf(transition, grant)
     if (payment === undefined || channel === undefined) continue
     const empty = {
       channel,
@@ -58,49 +58,50 @@ export function openChannels(turn: Turn, members: readonly Member[]): void {
       balanceMicro: 0,
       isWithdrawing: false
     }
-    const account = accountOf(turn.state, channel) ?? empty
+    const account = accountOf(transition.state, channel) ?? empty
     const { voucher } = grant.body
     // This node was restored from a backup if it has signed more than it remembers.
     const isForgotten =
-      voucher && voucher.totalMicro > account.signedMicro && turn.context.vouchers?.verify(channel, voucher)
-    saveAccount(turn, isForgotten ? { ...account, owedMicro: voucher.totalMicro } : account)
-    if (!isFunding(turn, channel)) setFunding(turn, channel, undefined)
-    turn.effects.push({ type: 'readChannel', channel })
+      voucher && voucher.totalMicro > account.signedMicro && transition.context.vouchers?.verify(channel, voucher)
+    saveAccount(transition, isForgotten ? { ...account, owedMicro: voucher.totalMicro } : account)
+    if (!isFunding(transition, channel)) setFunding(transition, channel, undefined)
+    transition.effects.push({ type: 'readChannel', channel })
   }
 }
 
-export function noteChannel(turn: Turn, account: ChannelAccount, report: ChannelReport): void {
+export function noteChannel(transition: Transition, account: ChannelAccount, report: ChannelReport): void {
   const { channel } = account
   if (report.type === 'channelFailed')
-    return setFunding(turn, channel, { balanceMicro: 0, monoMs: turn.at.monoMs, failure: report.reason })
+    return setFunding(transition, channel, { balanceMicro: 0, monoMs: transition.at.monoMs, failure: report.reason })
   const { balanceMicro, claimedMicro, withdrawableAt } = report.funds
   const isWithdrawing = withdrawableAt !== undefined
-  const funding = fundingOf(turn, channel)
+  const funding = fundingOf(transition, channel)
   if (funding !== undefined && funding.failure === undefined && balanceMicro >= funding.balanceMicro)
-    setFunding(turn, channel, undefined)
+    setFunding(transition, channel, undefined)
   // Only a claim beyond all vouchers means a restore. A smaller one may be for a lease that was not billed in the end.
   const owedMicro = claimedMicro > account.signedMicro ? claimedMicro : account.owedMicro
   if (balanceMicro !== account.balanceMicro || isWithdrawing !== account.isWithdrawing || owedMicro > account.owedMicro)
-    saveAccount(turn, { ...account, balanceMicro, isWithdrawing, owedMicro })
+    saveAccount(transition, { ...account, balanceMicro, isWithdrawing, owedMicro })
 }
 
 /** What a channel holds beyond its debts and reserves. */
-export function channelRoom({ state }: Turn, { channel, balanceMicro, owedMicro }: ChannelAccount): number {
+export function channelRoom({ state }: Transition, { channel, balanceMicro, owedMicro }: ChannelAccount): number {
   return balanceMicro - owedMicro - reserveMicro(leasesOn(state, channel))
 }
 
 /** Asks the wallet for a deposit if the member's channel is low, and the limits allow one. */
-export function topUp(turn: Turn, { channel, peer, payment }: PaidMember): void {
-  const account = accountOf(turn.state, channel)
-  if (channel === undefined || account === undefined || !isLow(turn, account)) return
-  if (turn.at.monoMs - (fundingOf(turn, channel)?.monoMs ?? -Infinity) < FUND_AGAIN_MS) return
-  const members = activeMembers(turn, channel)
+export function topUp(transition: Transition, { channel, peer, payment }: PaidMember): void {
+  const account = accountOf(transition.state, channel)
+  if (channel === undefined || account === undefined || !isLow(transition, account)) return
+  if (transition.at.monoMs - (fundingOf(transition, channel)?.monoMs ?? -Infinity) < FUND_AGAIN_MS) return
+  const members = activeMembers(transition, channel)
   const freeFor = (accounts: ChannelAccount[]): number =>
-    limitRoom(turn, payment.currency) - idleMicro(turn, payment.currency, (each) => !accounts.includes(each))
+    limitRoom(transition, payment.currency) -
+    idleMicro(transition, payment.currency, (each) => !accounts.includes(each))
   // Channels that are low share by their prices, so that those of a gang last equally long.
-  const low = outgoingChannels(turn.state).filter((each) => isLow(turn, each))
-  const sharing = low.flatMap((each) => activeMembers(turn, each.channel))
-  const wantedMicro = leasesOn(turn.state, channel)
+  const low = outgoingChannels(transition.state).filter((each) => isLow(transition, each))
+  const sharing = low.flatMap((each) => activeMembers(transition, each.channel))
+  const wantedMicro = leasesOn(transition.state, channel)
     .filter(isActive)
     .map(({ job, gang, member }) =>
       Math.min(costOfMs([member], depositMs(job, gang.startedAt !== undefined)), Math.max(0, costRoom(job)))
@@ -108,43 +109,43 @@ export function topUp(turn: Turn, { channel, peer, payment }: PaidMember): void 
     .reduce((sum, micro) => sum + micro, 0)
   const roomMicro = Math.min(
     wantedMicro,
-    trustRoom(turn, peer, payment),
+    trustRoom(transition, peer, payment),
     freeFor([account]),
     shareOf(freeFor(low), members, sharing)
   )
-  const balanceMicro = account.signedMicro + reserveMicro(leasesOn(turn.state, channel)) + roomMicro
+  const balanceMicro = account.signedMicro + reserveMicro(leasesOn(transition.state, channel)) + roomMicro
   const isWorthFee =
-    channelRoom(turn, account) < 0 || balanceMicro - account.balanceMicro >= costOfMs(members, MAX_UNPAID_MS)
+    channelRoom(transition, account) < 0 || balanceMicro - account.balanceMicro >= costOfMs(members, MAX_UNPAID_MS)
   if (roomMicro < 0 || !isWorthFee) return
-  setFunding(turn, channel, { balanceMicro, monoMs: turn.at.monoMs })
-  turn.effects.push({ type: 'fundChannel', channel, balanceMicro })
+  setFunding(transition, channel, { balanceMicro, monoMs: transition.at.monoMs })
+  transition.effects.push({ type: 'fundChannel', channel, balanceMicro })
 }
 
 /** What a plan shows about a paid bid. */
 export function plannedPayment(
-  turn: Turn,
+  transition: Transition,
   { peer, bid }: ReceivedBid,
   members: readonly ReceivedBid[],
   graceMs: number | undefined
 ): Pick<PlanRow, 'allowance' | 'depositMicro' | 'graceMs'> {
   if (bid.payment === undefined) return {}
   const { currency, chain } = bid.payment
-  const allowance = allowanceAt(turn, peer, bid.payment)
+  const allowance = allowanceAt(transition, peer, bid.payment)
   const planned = { allowance, ...(graceMs !== undefined && { graceMs }) }
   if (chain === undefined) return planned
-  const job = turn.job(bid.job)
+  const job = transition.job(bid.job)
   const reserveOf = (bids: ReadonlyArray<ReceivedBid['bid']>): number =>
     bids.reduce(
       (sum, each) => sum + costOfMs([each], MAX_UNPAID_MS + (sellsGrace(each) ? billedGraceMs(graceMs) : 0)),
       0
     )
-  const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(turn, peer, currency, chain)
+  const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(transition, peer, currency, chain)
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
   const sharing = [bid, ...others]
   const roomMicro = Math.min(
     costOfMs([bid], depositMs(job, false)),
     costRoom(job) - reserveOf(sharing),
-    shareOf(limitRoom(turn, currency) - elsewhereMicro - reserveOf(sharing), [bid], sharing)
+    shareOf(limitRoom(transition, currency) - elsewhereMicro - reserveOf(sharing), [bid], sharing)
   )
   const wantedMicro = Math.min(allowance.micro, roomMicro + reserveOf([bid]))
   const isEnough = heldMicro >= costOfMs([bid], LOW_MS) + reserveOf([bid])
@@ -164,12 +165,12 @@ function shareOf(freeMicro: number, leases: Rates, sharing: Rates): number {
   return Math.floor(Math.max(leastMicro, freeMicro / (parts + 1)))
 }
 
-function isLow(turn: Turn, account: ChannelAccount): boolean {
-  const members = activeMembers(turn, account.channel)
-  return members.length > 0 && channelRoom(turn, account) < costOfMs(members, LOW_MS)
+function isLow(transition: Transition, account: ChannelAccount): boolean {
+  const members = activeMembers(transition, account.channel)
+  return members.length > 0 && channelRoom(transition, account) < costOfMs(members, LOW_MS)
 }
 
-function activeMembers({ state }: Turn, channel: Channel): PaidMember[] {
+function activeMembers({ state }: Transition, channel: Channel): PaidMember[] {
   return leasesOn(state, channel)
     .filter(isActive)
     .map(({ member }) => member)
@@ -177,16 +178,16 @@ function activeMembers({ state }: Turn, channel: Channel): PaidMember[] {
 
 type Funding = NonNullable<RequesterState['funding']>[string]
 
-export function fundingOf({ state }: Turn, channel: Channel): Funding {
+export function fundingOf({ state }: Transition, channel: Channel): Funding {
   return state.funding?.[channelKey(channel)]
 }
 
 /** Whether a deposit is on its way. */
-export function isFunding(turn: Turn, channel: Channel): boolean {
-  return (fundingOf(turn, channel)?.balanceMicro ?? 0) > 0
+export function isFunding(transition: Transition, channel: Channel): boolean {
+  return (fundingOf(transition, channel)?.balanceMicro ?? 0) > 0
 }
 
-function setFunding(turn: Turn, channel: Channel, latest: Funding): void {
-  const funding = { ...turn.state.funding, [channelKey(channel)]: latest }
-  turn.record({ type: 'requester/viewChanged', volatile: true, change: { funding } })
+function setFunding(transition: Transition, channel: Channel, latest: Funding): void {
+  const funding = { ...transition.state.funding, [channelKey(channel)]: latest }
+  transition.record({ type: 'requester/viewChanged', volatile: true, change: { funding } })
 }

@@ -4,7 +4,7 @@ import type { Bid, PeerId, Refusal } from '../../messages/messages.ts'
 import type { PoolStatus } from '../../messages/pool.ts'
 import { type PriceRange, priceRanges } from '../../payment/prices.ts'
 import type { Job } from '../job.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { methodMismatch, type Payer, payingNeeds, type PayingJob } from './allowance.ts'
 
 export interface Answer {
@@ -35,15 +35,15 @@ export function lacksPrices({ spec }: Job): boolean {
 }
 
 /** The part of a funnel that gives a job its prices. */
-export function firstPrices(turn: Turn, job: Job): { prices?: PriceRange[] } {
+export function firstPrices(transition: Transition, job: Job): { prices?: PriceRange[] } {
   if (!lacksPrices(job)) return {}
-  const { bids, refused } = turn.live(job.job)
+  const { bids, refused } = transition.live(job.job)
   const answers = [
     ...Object.values(bids).map(({ peer, bid }) => ({ peer, body: bid })),
     ...Object.entries(refused).map(([peer, body]) => ({ peer, body }))
   ]
-  const allowed = answers.filter(({ peer }) => turn.allows(job, peer))
-  const prices = answeredPrices(turn, job, allowed)
+  const allowed = answers.filter(({ peer }) => transition.allows(job, peer))
+  const prices = answeredPrices(transition, job, allowed)
   return prices.length === 0 ? {} : { prices }
 }
 

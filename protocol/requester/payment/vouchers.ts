@@ -4,7 +4,7 @@ import type { UsageReceipt } from '../../messages/messages.ts'
 import type { Voucher } from '../../messages/payment.ts'
 import { channelKey } from '../../payment/channel.ts'
 import { monthOf } from '../../payment/money.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import {
   accountOf,
   bookedMonth,
@@ -21,7 +21,7 @@ import { limitMicro } from './allowance.ts'
 import type { ChannelAccount } from '../state.ts'
 
 /** False after a restart until the node has reported its limits and loaded its wallet. */
-export function isReadyToPay({ state: { policy, wallet, trust } }: Turn, { channel }: PaidMember): boolean {
+export function isReadyToPay({ state: { policy, wallet, trust } }: Transition, { channel }: PaidMember): boolean {
   if (policy === undefined) return false
   return (
     channel === undefined ||
@@ -31,83 +31,89 @@ export function isReadyToPay({ state: { policy, wallet, trust } }: Turn, { chann
 
 /**
  * Changes a lease's amount from that of its last renewal to `leaseMicro`. The caller has checked the limits, and journals
- * the renewal or receipt in the same turn.
+ * the renewal or receipt in the same transition.
  * @returns the part of the message that pays. Undefined if the wallet cannot pay now, and then nothing is booked
  */
 export function pay(
-  turn: Turn,
+  transition: Transition,
   lease: PaidLease,
   leaseMicro: number,
   receipt?: UsageReceipt
 ): { voucher?: Voucher } | undefined {
   const { job, gang, member } = lease
-  if (!isReadyToPay(turn, member)) return undefined
+  if (!isReadyToPay(transition, member)) return undefined
   const { currency } = member.payment
-  const month = monthOf(turn.at.wallMs)
+  const month = monthOf(transition.at.wallMs)
   const addedMicro = leaseMicro - renewedMicro(lease)
-  const account = accountOf(turn.state, member.channel)
-  const voucher = account && signVoucher(turn, account, addedMicro)
+  const account = accountOf(transition.state, member.channel)
+  const voucher = account && signVoucher(transition, account, addedMicro)
   if (account !== undefined && voucher === undefined) return undefined
-  if (account === undefined) bookStatement(turn, lease, addedMicro, receipt && monthOfEnd(turn, lease, receipt))
-  turn.emit(job, 'payment:signed', {
+  if (account === undefined)
+    bookStatement(transition, lease, addedMicro, receipt && monthOfEnd(transition, lease, receipt))
+  transition.emit(job, 'payment:signed', {
     attempt: gang.attempt,
     peer: member.peer,
     currency,
     month,
     leaseMicro,
-    spentMicro: spentMicro(turn.state, month, currency),
-    limitMicro: limitMicro(turn, currency),
+    spentMicro: spentMicro(transition.state, month, currency),
+    limitMicro: limitMicro(transition, currency),
     ...(account && { channel: channelKey(account.channel), totalMicro: voucher?.totalMicro })
   })
   return voucher === undefined ? {} : { voucher }
 }
 
 /** Moves all of a lease to the month in which it has ended, or else to the current one. */
-function bookStatement(turn: Turn, lease: PaidLease, addedMicro: number, endMonth: string | undefined): void {
-  const { state, at } = turn
+function bookStatement(
+  transition: Transition,
+  lease: PaidLease,
+  addedMicro: number,
+  endMonth: string | undefined
+): void {
+  const { state, at } = transition
   const month = endMonth ?? monthOf(at.wallMs)
   const before = state.accounts?.spent ?? {}
   const from = bookedMonth(state, lease)
   const moved = withLeaseMoved(before, lease, from, month)
   const key = spentKey(month, lease.member.payment.currency)
   const after = { ...moved, [key]: Math.max(0, (moved[key] ?? 0) + addedMicro) }
-  turn.record({
+  transition.record({
     type: 'requester/accounted',
     spent: Object.fromEntries(Object.entries(after).filter(([each, micro]) => micro !== before[each])),
-    ...(from !== month && { bookedIn: { ...openBookings(turn), [leaseKey(lease)]: month } })
+    ...(from !== month && { bookedIn: { ...openBookings(transition), [leaseKey(lease)]: month } })
   })
 }
 
-function openBookings({ state }: Turn): Record<string, string> {
+function openBookings({ state }: Transition): Record<string, string> {
   const open = new Set(openLeases(state).map(leaseKey))
   return Object.fromEntries(Object.entries(state.accounts?.bookedIn ?? {}).filter(([key]) => open.has(key)))
 }
 
 /** The provider chooses the date, and must not escape the limit with one at which the lease cannot have ended. */
-function monthOfEnd({ at }: Turn, { gang, member }: PaidLease, { endedAt, unitMs }: UsageReceipt): string {
+function monthOfEnd({ at }: Transition, { gang, member }: PaidLease, { endedAt, unitMs }: UsageReceipt): string {
   const earliestAt = gang.committedAt + (member.addedMs ?? 0) + unitMs / member.units.length - UNIT_TIME_SLACK_MS
   return monthOf(Math.min(Math.max(endedAt, earliestAt), at.wallMs + UNIT_TIME_SLACK_MS))
 }
 
-function signVoucher(turn: Turn, account: ChannelAccount, addedMicro: number): Voucher | undefined {
+function signVoucher(transition: Transition, account: ChannelAccount, addedMicro: number): Voucher | undefined {
   const owedMicro = account.owedMicro + addedMicro
   if (addedMicro > 0 && owedMicro > account.balanceMicro) return undefined
-  const voucher = turn.context.vouchers?.sign(account.channel, Math.max(account.signedMicro, owedMicro))
-  if (voucher !== undefined) saveAccount(turn, { ...account, owedMicro, voucher })
+  const voucher = transition.context.vouchers?.sign(account.channel, Math.max(account.signedMicro, owedMicro))
+  if (voucher !== undefined) saveAccount(transition, { ...account, owedMicro, voucher })
   return voucher
 }
 
 /** Journals a channel. Whatever it owes beyond its highest voucher counts as signed, and as spent in this month. */
-export function saveAccount(turn: Turn, account: ChannelAccount): void {
+export function saveAccount(transition: Transition, account: ChannelAccount): void {
   const signedMicro = Math.max(account.signedMicro, account.owedMicro)
-  turn.record({
+  transition.record({
     type: 'requester/accounted',
     channels: { [channelKey(account.channel)]: { ...account, signedMicro } },
-    spent: spentWith(turn, account.currency, signedMicro - account.signedMicro)
+    spent: spentWith(transition, account.currency, signedMicro - account.signedMicro)
   })
 }
 
-function spentWith({ state, at }: Turn, currency: string, addedMicro: number): Record<string, number> {
+function spentWith({ state, at }: Transition, currency: string, addedMicro: number): Record<string, number> {
   const key = spentKey(monthOf(at.wallMs), currency)
   return addedMicro === 0 ? {} : { [key]: Math.max(0, (state.accounts?.spent[key] ?? 0) + addedMicro) }
 }

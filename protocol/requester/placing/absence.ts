@@ -4,7 +4,7 @@ import { DEFAULT_TERMS } from '../../limits.ts'
 import type { PeerId, Terms } from '../../messages/messages.ts'
 import type { Gang, Job, PlanRow } from '../job.ts'
 import { isKnown } from '../payment/allowance.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { advanceAbsenceMs } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
@@ -15,11 +15,11 @@ function outlastsSilence({ spec }: Job): boolean {
 }
 
 /** The whole term if all members are known, unless the job or the node's settings name a timeout. */
-export function absenceTerms(turn: Turn, job: Job, members: PeerId[]): AbsenceTerms {
+export function absenceTerms(transition: Transition, job: Job, members: PeerId[]): AbsenceTerms {
   const ofJob = job.spec.times?.orphanMs
-  const orphanMs = ofJob ?? turn.context.terms.orphanMs ?? DEFAULT_TERMS.orphanMs
+  const orphanMs = ofJob ?? transition.context.terms.orphanMs ?? DEFAULT_TERMS.orphanMs
   const isDefault = ofJob === undefined && orphanMs === DEFAULT_TERMS.orphanMs
-  const isUnattended = isDefault && outlastsSilence(job) && members.every((peer) => isKnown(turn, job, peer))
+  const isUnattended = isDefault && outlastsSilence(job) && members.every((peer) => isKnown(transition, job, peer))
   return isUnattended ? UNATTENDED_TERMS : { orphanMs }
 }
 
@@ -30,12 +30,12 @@ export function silenceOf(job: Job, terms: Terms): Pick<Gang, 'maxSilenceMs'> {
 }
 
 /** Adds `survivesAbsenceMs` to the unpaid rows of a plan. */
-export function withAbsence(turn: Turn, job: Job, rows: PlanRow[]): PlanRow[] {
+export function withAbsence(transition: Transition, job: Job, rows: PlanRow[]): PlanRow[] {
   if (job.spec.outlastsSilence === undefined) return rows
   const members = rows.filter(({ role }) => role === 'member').map(({ peer }) => peer)
-  const { bids } = turn.live(job.job)
+  const { bids } = transition.live(job.job)
   return rows.map((row) => {
-    const terms = absenceTerms(turn, job, members.length === 1 ? [row.peer] : [...members, row.peer])
+    const terms = absenceTerms(transition, job, members.length === 1 ? [row.peer] : [...members, row.peer])
     const ms = survivesAbsenceMs(terms, bids[row.peer]?.bid.absence)
     return row.payment === undefined && ms < job.spec.needs.termMs ? { ...row, survivesAbsenceMs: ms } : row
   })
@@ -43,7 +43,7 @@ export function withAbsence(turn: Turn, job: Job, rows: PlanRow[]): PlanRow[] {
 
 /** What a paid row of a plan shows of the job's cost limit. */
 export function plannedAdvance(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   { bid }: ReceivedBid,
   members: ReceivedBid[]
@@ -52,6 +52,6 @@ export function plannedAdvance(
   if (maxCostMicro === undefined || bid.payment === undefined) return {}
   const peers = members.map(({ peer }) => peer)
   const bids = members.map((member) => member.bid)
-  const maxUnsignedMs = advanceAbsenceMs(absenceTerms(turn, job, peers), needs.minNodes, bid.absence)
+  const maxUnsignedMs = advanceAbsenceMs(absenceTerms(transition, job, peers), needs.minNodes, bid.absence)
   return { maxCostMicro, ...advanceFor(job, bids), ...(maxUnsignedMs < needs.termMs && { maxUnsignedMs }) }
 }

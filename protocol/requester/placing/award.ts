@@ -13,7 +13,7 @@ import { type Job, memberOf, type PlanRow, queuedAt } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
 import { outcomeOf, refusal } from '../../messages/make.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { holdsStage, stageNeeds } from './split.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { isSamePayment } from '../../payment/money.ts'
@@ -22,85 +22,90 @@ import { isSamePayment } from '../../payment/money.ts'
 const BUSY_CODES: readonly RefusalCode[] = [RefusalCode.busy, RefusalCode.preempted, RefusalCode.superseded]
 
 /** Journals which providers get an Award, then sends it. */
-export function sendAwards(turn: Turn, id: JobId): void {
-  const rows = turn.job(id).plan.filter((row) => row.role !== 'reserve')
-  turn.record({ type: 'requester/awarded', job: id, attempt: turn.job(id).attempt, peers: rows.map((row) => row.peer) })
-  const job = turn.job(id)
-  turn.emit(job, 'job:awarded', { peers: job.awards })
-  for (const row of rows) turn.send(row.peer, awardOf(turn, job, row))
-  turn.scheduleRepeat(id)
+export function sendAwards(transition: Transition, id: JobId): void {
+  const rows = transition.job(id).plan.filter((row) => row.role !== 'reserve')
+  transition.record({
+    type: 'requester/awarded',
+    job: id,
+    attempt: transition.job(id).attempt,
+    peers: rows.map((row) => row.peer)
+  })
+  const job = transition.job(id)
+  transition.emit(job, 'job:awarded', { peers: job.awards })
+  for (const row of rows) transition.send(row.peer, awardOf(transition, job, row))
+  transition.scheduleRepeat(id)
 }
 
 /** Sends the Award again to providers that have not answered. */
-export function repeatAwards(turn: Turn, job: Job): void {
-  const { grants, refused } = turn.live(job.job)
+export function repeatAwards(transition: Transition, job: Job): void {
+  const { grants, refused } = transition.live(job.job)
   for (const row of job.plan) {
     if (job.awards.includes(row.peer) && grants[row.peer] === undefined && refused[row.peer] === undefined) {
-      turn.send(row.peer, awardOf(turn, job, row))
+      transition.send(row.peer, awardOf(transition, job, row))
     }
   }
-  turn.scheduleRepeat(job.job)
+  transition.scheduleRepeat(job.job)
 }
 
 /** A hold for this gang. One that is no longer needed is released at once. */
-export function onGrant(turn: Turn, message: Signed<LeaseGrant>): void {
+export function onGrant(transition: Transition, message: Signed<LeaseGrant>): void {
   const { body: grant, from } = message
-  const job = turn.state.jobs[grant.job]
-  if (job === undefined || grant.requester !== turn.context.self) return
+  const job = transition.state.jobs[grant.job]
+  if (job === undefined || grant.requester !== transition.context.self) return
   if (job.attempt !== grant.attempt || job.state !== JobState.awarding || !job.awards.includes(from)) {
-    if (memberOf(job.gangs[grant.attempt], from) === undefined) release(turn, grant, [from], EndCause.released)
+    if (memberOf(job.gangs[grant.attempt], from) === undefined) release(transition, grant, [from], EndCause.released)
     return
   }
-  if (turn.live(job.job).grants[from] !== undefined) return
-  const fault = grantFault(turn, job, grant, from)
+  if (transition.live(job.job).grants[from] !== undefined) return
+  const fault = grantFault(transition, job, grant, from)
   if (fault !== undefined) {
-    release(turn, grant, [from], EndCause.released)
-    return noteRefusal(turn, job, from, fault)
+    release(transition, grant, [from], EndCause.released)
+    return noteRefusal(transition, job, from, fault)
   }
-  turn.note(job.job, 'grants', from, message)
-  turn.emit(job, 'job:granted', { peer: from, epoch: grant.epoch, units: grant.units.map((unit) => unit.unit) })
-  commitWhenReady(turn, job, false)
+  transition.note(job.job, 'grants', from, message)
+  transition.emit(job, 'job:granted', { peer: from, epoch: grant.epoch, units: grant.units.map((unit) => unit.unit) })
+  commitWhenReady(transition, job, false)
 }
 
 /** Handles a refused Award, or a hold that another gang preempted before the Commit. */
-export function onAwardRefused(turn: Turn, message: Signed<Refusal>): void {
+export function onAwardRefused(transition: Transition, message: Signed<Refusal>): void {
   const { body: refusal, from } = message
-  const job = turn.state.jobs[refusal.job]
+  const job = transition.state.jobs[refusal.job]
   if (job?.attempt !== refusal.attempt || !job.awards.includes(from)) return
-  if (job.state === JobState.awarding) noteRefusal(turn, job, from, refusal.code, refusal)
-  else onCommitRefused(turn, message)
+  if (job.state === JobState.awarding) noteRefusal(transition, job, from, refusal.code, refusal)
+  else onCommitRefused(transition, message)
 }
 
 /** No stream could be opened to the provider. This counts as a refusal. */
-export function onAwardUnreachable(turn: Turn, job: Job, peer: PeerId): void {
-  if (job.awards.includes(peer)) noteRefusal(turn, job, peer, RefusalCode.unknown)
+export function onAwardUnreachable(transition: Transition, job: Job, peer: PeerId): void {
+  if (job.awards.includes(peer)) noteRefusal(transition, job, peer, RefusalCode.unknown)
 }
 
 /** The short wait for better ranked providers is over. */
-export function onGrantsGrace(turn: Turn, job: Job): void {
-  commitWhenReady(turn, job, true)
+export function onGrantsGrace(transition: Transition, job: Job): void {
+  commitWhenReady(transition, job, true)
 }
 
 /** Too few grants arrived within half the hold's TTL. After a loss, a smaller gang may be committed. */
-export function onAwardTimeout(turn: Turn, job: Job): void {
-  const { grants, refused: refusals } = turn.live(job.job)
+export function onAwardTimeout(transition: Transition, job: Job): void {
+  const { grants, refused: refusals } = transition.live(job.job)
   for (let nodes = chosenNodes(job); nodes >= fewestNodes(job); nodes--) {
-    const group = groupOf(granted(turn, job), nodes, job.spec.needs)
-    if (group !== undefined) return commitGang(turn, job.job, group)
+    const group = groupOf(granted(transition, job), nodes, job.spec.needs)
+    if (group !== undefined) return commitGang(transition, job.job, group)
   }
   const silent = job.awards.filter((peer) => grants[peer] === undefined && refusals[peer] === undefined)
   const detail = `${Object.keys(grants).length} of ${chosenNodes(job)} holds granted, ${silent.length} did not answer the award`
-  fail(turn, job, [...silent, ...Object.keys(refusals)], outcomeOf(EndCause.noProvider, detail), true)
+  fail(transition, job, [...silent, ...Object.keys(refusals)], outcomeOf(EndCause.noProvider, detail), true)
 }
 
 /** Long enough for another job to commit and release its spares. */
 const REBID_MS = 300
 
-function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
-  const { grants, refused: refusals } = turn.live(job.job)
+function commitWhenReady(transition: Transition, job: Job, graceOver: boolean): void {
+  const { grants, refused: refusals } = transition.live(job.job)
   const left = job.awards.filter((peer) => refusals[peer] === undefined).length
   const nodes = Math.max(fewestNodes(job), Math.min(chosenNodes(job), left))
-  const group = groupOf(granted(turn, job), nodes, job.spec.needs)
+  const group = groupOf(granted(transition, job), nodes, job.spec.needs)
   if (group === undefined) return
   const worst = group.at(-1)?.from ?? ''
   const isAwaited = (peer: PeerId): boolean => grants[peer] === undefined && refusals[peer] === undefined
@@ -110,13 +115,14 @@ function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
     ? job.awards.some(isAwaited)
     : job.awards.slice(0, job.awards.indexOf(worst)).some((peer) => isAwaited(peer) && isBetter(job, peer, worst))
   const graceMs = hasPreferredMembers(job) ? GOSSIP_GRACE_MS : GRANT_GRACE_MS
-  if (open && !graceOver) return turn.timer(graceMs, job.job, 'grants')
-  const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(turn, job)
-  if (!hasChoice || group.every((grant) => newNeighbours(job, grant) === 0)) return commitGang(turn, job.job, group)
+  if (open && !graceOver) return transition.timer(graceMs, job.job, 'grants')
+  const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(transition, job)
+  if (!hasChoice || group.every((grant) => newNeighbours(job, grant) === 0))
+    return commitGang(transition, job.job, group)
   // Other jobs have holds at the spares too. Fresh bids will show where those jobs ended up.
-  release(turn, job, job.awards, EndCause.released)
-  const waitMs = REBID_MS + turn.at.rng.below(REBID_MS)
-  retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
+  release(transition, job, job.awards, EndCause.released)
+  const waitMs = REBID_MS + transition.at.rng.below(REBID_MS)
+  retryAttempt(transition, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
 }
 
 /** Whether `spare` costs more money than the planned `member`. */
@@ -142,8 +148,8 @@ function isBetter(job: Job, first: PeerId, then: PeerId): boolean {
  * Grants that were not refused later, in rank order. Jobs that are placed at the same time all see the same empty machine,
  * so a provider that has become fuller since its bid comes after the spares.
  */
-function granted(turn: Turn, job: Job): Array<Signed<LeaseGrant>> {
-  const { grants, refused: refusals } = turn.live(job.job)
+function granted(transition: Transition, job: Job): Array<Signed<LeaseGrant>> {
+  const { grants, refused: refusals } = transition.live(job.job)
   return job.awards
     .flatMap((peer) => (grants[peer] === undefined || refusals[peer] !== undefined ? [] : [grants[peer]]))
     .sort((a, b) => newNeighbours(job, a) - newNeighbours(job, b))
@@ -166,57 +172,63 @@ function groupOf(
 }
 
 function noteRefusal(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   peer: PeerId,
   code: RefusalCode,
   answer = refusal('award', job, { code, final: false })
 ): void {
-  turn.note(job.job, 'refused', peer, answer)
-  turn.emit(job, 'job:refused', { peer, of: 'award', code, retryAfterMs: answer.retryAfterMs })
-  const refusals = turn.live(job.job).refused
+  transition.note(job.job, 'refused', peer, answer)
+  transition.emit(job, 'job:refused', { peer, of: 'award', code, retryAfterMs: answer.retryAfterMs })
+  const refusals = transition.live(job.job).refused
   const left = job.awards.filter((one) => refusals[one] === undefined)
-  if (left.length >= fewestNodes(job)) return commitWhenReady(turn, job, false)
+  if (left.length >= fewestNodes(job)) return commitWhenReady(transition, job, false)
   const codes = Object.values(refusals).map((one) => one.code)
-  const counted = codes.some((one) => !BUSY_CODES.includes(one)) || !mayWait(turn, job)
+  const counted = codes.some((one) => !BUSY_CODES.includes(one)) || !mayWait(transition, job)
   // A provider reports a failed start at once, and ends the lease only after its cleanup. Until then it bids with its
   // other units and refuses the Award, which must not hide why the start failed.
   if (job.lastFailure?.cause === EndCause.notStarted && code === RefusalCode.busy && answer.field === 'attempt') {
-    release(turn, job, job.awards, EndCause.released)
-    const waitMs = ENDING_SOON_MS + backoffMs(job.failures, turn.at.rng)
-    return retryAttempt(turn, job.job, { failure: undefined, counted, waitMs, funnel: job.funnel })
+    release(transition, job, job.awards, EndCause.released)
+    const waitMs = ENDING_SOON_MS + backoffMs(job.failures, transition.at.rng)
+    return retryAttempt(transition, job.job, { failure: undefined, counted, waitMs, funnel: job.funnel })
   }
   const detail = `${Object.keys(refusals).length} of ${job.awards.length} awarded providers refused (${codes.join(', ')})`
-  fail(turn, job, Object.keys(refusals), outcomeOf(EndCause.noProvider, detail), counted)
+  fail(transition, job, Object.keys(refusals), outcomeOf(EndCause.noProvider, detail), counted)
 }
 
-function fail(turn: Turn, job: Job, soft: PeerId[], outcome: ReturnType<typeof outcomeOf>, counted: boolean): void {
-  failAttempt(turn, job.job, { outcome, soft, hard: [], counted, settled: true })
+function fail(
+  transition: Transition,
+  job: Job,
+  soft: PeerId[],
+  outcome: ReturnType<typeof outcomeOf>,
+  counted: boolean
+): void {
+  failAttempt(transition, job.job, { outcome, soft, hard: [], counted, settled: true })
 }
 
 /**
  * Whether the job may still wait for busy providers. If so, losing them to another gang does not count as a failed
  * attempt.
  */
-function mayWait(turn: Turn, job: Job): boolean {
-  return turn.at.wallMs - queuedAt(job) < job.spec.waitMs
+function mayWait(transition: Transition, job: Job): boolean {
+  return transition.at.wallMs - queuedAt(job) < job.spec.waitMs
 }
 
-export function grantFault(turn: Turn, job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {
+export function grantFault(transition: Transition, job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {
   const row = job.plan.find((one) => one.peer === from)
   if (row === undefined) return RefusalCode.unknown
   if (grant.priceMicroPerGpuHour > row.priceMicroPerGpuHour) return RefusalCode.price
   const lacksPayee = grant.payment?.chain !== undefined && grant.payee === undefined
   if (!isSamePayment(grant.payment, row.payment) || lacksPayee) return RefusalCode.price
   if (!holdsStage(job, row, grant)) return RefusalCode.gpuMemory
-  return bidFault(job.spec.needs, grant) ?? paymentMismatch(turn, job, from, grant)?.code
+  return bidFault(job.spec.needs, grant) ?? paymentMismatch(transition, job, from, grant)?.code
 }
 
-export function awardOf(turn: Turn, job: Job, row: PlanRow): Award {
+export function awardOf(transition: Transition, job: Job, row: PlanRow): Award {
   const { name, archive, groupList } = job.spec
-  const needs = payingNeeds(turn, job)
+  const needs = payingNeeds(transition, job)
   const { payment } = row
-  const { wallet } = turn.state
+  const { wallet } = transition.state
   const { job: id, attempt, trace } = job
   const python =
     needs.python ||

@@ -21,7 +21,7 @@ import { outcomeOf } from '../../messages/make.ts'
 import { speedOfUnits } from '../../reputation/worth.ts'
 import type { Introducing } from '../state.ts'
 import { leaveQueues } from '../queues.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { survivesLosses } from '../../messages/roster.ts'
 import { absenceTerms, silenceOf } from './absence.ts'
 import { isSplit } from '../split.ts'
@@ -38,44 +38,49 @@ import { advanceFor } from '../payment/max-cost.ts'
  * the loss of the head need not end the job. With `minNodes` the best one is both: an attempt cannot continue without
  * head or lead, and one member fails less often than two.
  */
-export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
-  const before = turn.job(id)
+export function commitGang(transition: Transition, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
+  const before = transition.job(id)
   // Another job may have taken the money since the grants were checked.
   const unpayable =
-    grants.map(({ from, body }) => paymentMismatch(turn, before, from, body)).find(Boolean) ??
+    grants.map(({ from, body }) => paymentMismatch(transition, before, from, body)).find(Boolean) ??
     limitMismatch(
-      turn,
+      transition,
       before,
       grants.map(({ body }) => body)
     )
   if (unpayable !== undefined) {
     const outcome = outcomeOf(EndCause.noProvider, OBSTACLES[unpayable.field])
-    return failAttempt(turn, id, { outcome, soft: [], hard: [], counted: true, settled: true })
+    return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: true, settled: true })
   }
-  const commit = commitOf(turn, before, grants)
+  const commit = commitOf(transition, before, grants)
   // All members must show relays the same Commit. If the job was restricted after submission, some may be too old to
   // support the redacted one.
   const canHide = grants.length > 1 && grants.every(({ body }) => body.versions.relayCommit === true)
-  if (canHide && turn.audience(before) !== undefined) commit.relayCommit = forRelays(turn, commit)
-  turn.record({
+  if (canHide && transition.audience(before) !== undefined) commit.relayCommit = forRelays(transition, commit)
+  transition.record({
     type: 'requester/committed',
     job: id,
     attempt: before.attempt,
     commit,
-    gang: gangFrom(turn, commit, before.spec.needs, turn.live(id).introducing)
+    gang: gangFrom(transition, commit, before.spec.needs, transition.live(id).introducing)
   })
-  openChannels(turn, commit.members)
-  const job = turn.job(id)
+  openChannels(transition, commit.members)
+  const job = transition.job(id)
   const members = commit.members.map(({ peer, name, index, grant }) => ({ peer, name, index, epoch: grant.body.epoch }))
-  turn.emit(job, 'job:committed', { members, head: commit.head, driver: commit.driver, ...splitFields(job, commit) })
-  for (const member of commit.members) turn.send(member.peer, commit)
+  transition.emit(job, 'job:committed', {
+    members,
+    head: commit.head,
+    driver: commit.driver,
+    ...splitFields(job, commit)
+  })
+  for (const member of commit.members) transition.send(member.peer, commit)
   release(
-    turn,
+    transition,
     job,
     job.awards.filter((peer) => !members.some((member) => member.peer === peer)),
     EndCause.released
   )
-  turn.scheduleRepeat(id)
+  transition.scheduleRepeat(id)
 }
 
 /** What the checker needs for I16. */
@@ -85,72 +90,73 @@ function splitFields({ spec }: Job, { split, members }: Commit): Record<string, 
 }
 
 /** Sends the Commit again to members without a lease. */
-export function repeatCommit(turn: Turn, job: Job): void {
+export function repeatCommit(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   for (const member of job.commit?.members ?? []) {
-    if (job.commit !== undefined && gang?.leased[member.peer] === undefined) turn.send(member.peer, job.commit)
+    if (job.commit !== undefined && gang?.leased[member.peer] === undefined) transition.send(member.peer, job.commit)
   }
-  turn.scheduleRepeat(job.job)
+  transition.scheduleRepeat(job.job)
 }
 
 /** A member's Lease. The gang is complete with the leases of all members for the same Commit. */
-export function onLease(turn: Turn, message: Signed<Lease>): void {
+export function onLease(transition: Transition, message: Signed<Lease>): void {
   const { body: lease, from } = message
-  const job = turn.state.jobs[lease.job]
+  const job = transition.state.jobs[lease.job]
   const gang = gangOf(job)
   if (job?.attempt !== lease.attempt || gang === undefined || job.state !== JobState.committing) return
   const member = memberOf(gang, from)
-  if (member?.epoch !== lease.epoch || gang.leased[from] !== undefined || lease.requester !== turn.context.self) return
-  turn.record({ type: 'requester/leased', job: job.job, attempt: job.attempt, peer: from, commit: lease.commit })
-  turn.emit(job, 'job:lease', { peer: from, epoch: lease.epoch })
-  formWhenLeased(turn, job.job)
+  if (member?.epoch !== lease.epoch || gang.leased[from] !== undefined || lease.requester !== transition.context.self)
+    return
+  transition.record({ type: 'requester/leased', job: job.job, attempt: job.attempt, peer: from, commit: lease.commit })
+  transition.emit(job, 'job:lease', { peer: from, epoch: lease.epoch })
+  formWhenLeased(transition, job.job)
 }
 
 /** A refused Commit ends the attempt, because the job needs all members. */
-export function onCommitRefused(turn: Turn, message: Signed<Refusal>): void {
+export function onCommitRefused(transition: Transition, message: Signed<Refusal>): void {
   const { body: refusal, from } = message
-  const job = turn.state.jobs[refusal.job]
+  const job = transition.state.jobs[refusal.job]
   const gang = gangOf(job)
   if (job?.attempt !== refusal.attempt || gang === undefined) return
   if (job.state !== JobState.committing || !gang.members.some((member) => member.peer === from)) return
   if (gang.leased[from] !== undefined) return
-  turn.emit(job, 'job:refused', { peer: from, of: refusal.of, code: refusal.code })
+  transition.emit(job, 'job:refused', { peer: from, of: refusal.of, code: refusal.code })
   const outcome = outcomeOf(EndCause.noProvider, `the commit was refused: ${refusal.code}`, from)
-  failAttempt(turn, job.job, { outcome, soft: [from], hard: [], counted: true, settled: from === gang.driver })
+  failAttempt(transition, job.job, { outcome, soft: [from], hard: [], counted: true, settled: from === gang.driver })
 }
 
 /** Not all leases arrived in time. */
-export function onCommitTimeout(turn: Turn, job: Job): void {
+export function onCommitTimeout(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   const silent = gang?.members.map((member) => member.peer).filter((peer) => gang.leased[peer] === undefined) ?? []
   const outcome = outcomeOf(EndCause.noProvider, `${silent.length} members did not answer the commit`, silent[0])
-  failAttempt(turn, job.job, { outcome, soft: silent, hard: [], counted: true, settled: false })
+  failAttempt(transition, job.job, { outcome, soft: silent, hard: [], counted: true, settled: false })
 }
 
 /** The gang did not start in time. The timeout is extended while a member is building an environment. */
-export function onFormingTimeout(turn: Turn, job: Job): void {
-  const { preparing, enteredMonoMs } = turn.live(job.job)
-  const isPreparing = preparing !== undefined && turn.at.monoMs - preparing.monoMs < PREPARING_FRESH_MS
-  if (isPreparing && turn.at.monoMs - enteredMonoMs < longestStartMs(job.spec))
-    return turn.timer(PREPARING_FRESH_MS, job.job, 'phase')
+export function onFormingTimeout(transition: Transition, job: Job): void {
+  const { preparing, enteredMonoMs } = transition.live(job.job)
+  const isPreparing = preparing !== undefined && transition.at.monoMs - preparing.monoMs < PREPARING_FRESH_MS
+  if (isPreparing && transition.at.monoMs - enteredMonoMs < longestStartMs(job.spec))
+    return transition.timer(PREPARING_FRESH_MS, job.job, 'phase')
   const outcome = outcomeOf(EndCause.notStarted, 'the gang did not start within its phase timeout')
-  failAttempt(turn, job.job, { outcome, soft: [], hard: [], counted: true, settled: false })
+  failAttempt(transition, job.job, { outcome, soft: [], hard: [], counted: true, settled: false })
 }
 
-function formWhenLeased(turn: Turn, id: JobId): void {
-  const job = turn.job(id)
+function formWhenLeased(transition: Transition, id: JobId): void {
+  const job = transition.job(id)
   const { leased = {}, members = [] } = gangOf(job) ?? {}
   if (Object.keys(leased).length < members.length) return
   if (new Set(Object.values(leased)).size > 1) {
     const outcome = outcomeOf(EndCause.notStarted, 'the leases name different commits')
-    return failAttempt(turn, id, { outcome, soft: [], hard: [], counted: true, settled: false })
+    return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: true, settled: false })
   }
-  turn.record({ type: 'requester/formed', job: id, attempt: job.attempt })
-  turn.emit(job, 'job:leased', { peers: Object.keys(leased) })
-  leaveQueues(turn, job, Object.keys(leased))
+  transition.record({ type: 'requester/formed', job: id, attempt: job.attempt })
+  transition.emit(job, 'job:leased', { peers: Object.keys(leased) })
+  leaveQueues(transition, job, Object.keys(leased))
 }
 
-function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Commit {
+function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGrant>>): Commit {
   const rows = new Map(job.plan.map((row) => [row.peer, row]))
   const members = grants.map((grant, at) => ({
     peer: grant.from,
@@ -166,7 +172,10 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
   const { split } = job.spec
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
   const preparationMs = Math.max(...peers.map((peer) => preparation(rows.get(peer))))
-  const terms = termsFor(job.spec, preparationMs, { ...turn.context.terms, ...absenceTerms(turn, job, peers) })
+  const terms = termsFor(job.spec, preparationMs, {
+    ...transition.context.terms,
+    ...absenceTerms(transition, job, peers)
+  })
   const advance = advanceFor(
     job,
     grants.map(({ body }) => body)
@@ -191,7 +200,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
     egress: job.spec.needs.egress,
     minNodes,
     data: job.spec.data ?? [],
-    storage: storageOf(job, turn.context.self),
+    storage: storageOf(job, transition.context.self),
     ...(split && isSplit(job) && { split: { layers, data: split.data, firstHasData: split.firstHasData } }),
     ...(job.spec.image === undefined ? {} : { image: job.spec.image })
   }
@@ -199,7 +208,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
 
 /** A redacted Commit for relays. Relays of all versions accept any valid Commit, and need only its grants and terms. */
 export function forRelays(
-  { context, at }: Turn,
+  { context, at }: Transition,
   { job, attempt, members, head, driver, terms }: Commit
 ): Signed<Commit> {
   const body: Commit = {
@@ -242,7 +251,12 @@ function preparation(row: Job['plan'][number] | undefined): number {
   return Math.max(depositMs, row.startWaitMs + row.transferMs + (row.savedTransferMs ?? 0))
 }
 
-export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introducing: Introducing | undefined): Gang {
+export function gangFrom(
+  transition: Transition,
+  commit: Commit,
+  needs: Requirements,
+  introducing: Introducing | undefined
+): Gang {
   const { advanceMs } = commit.terms
   const members = commit.members.map(
     ({ peer, name, index, grant, replaces }): GangMember => ({
@@ -252,7 +266,7 @@ export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introd
       epoch: grant.body.epoch,
       units: grant.body.units.map((unit) => unit.unit),
       priceMicroPerGpuHour: grant.body.priceMicroPerGpuHour,
-      ...paymentOf(turn, grant),
+      ...paymentOf(transition, grant),
       ...(commit.terms.paysGrace && sellsGrace(grant.body) && { billedGraceMs: billedGraceMs(commit.terms.graceMs) }),
       ...(advanceMs !== undefined && replaces === undefined && takesAdvance(grant.body) && { advanceMs }),
       speed: speedOfUnits(grant.body.units, needs),
@@ -269,8 +283,8 @@ export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introd
     driver,
     delegates,
     terms,
-    ...silenceOf(turn.job(commit.job), terms),
-    committedAt: turn.at.wallMs,
+    ...silenceOf(transition.job(commit.job), terms),
+    committedAt: transition.at.wallMs,
     startedAt: undefined,
     leased,
     renewNumber: 0,

@@ -6,27 +6,27 @@ import { EndCause, type JobId, type PeerId } from '../../messages/messages.ts'
 import { failAttempt } from '../attempt.ts'
 import { gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
-export function onContacts(turn: Turn, contacts: Contacts): void {
-  turn.record({ type: 'requester/viewChanged', volatile: true, change: { contacts } })
-  leaveExcluded(turn)
+export function onContacts(transition: Transition, contacts: Contacts): void {
+  transition.record({ type: 'requester/viewChanged', volatile: true, change: { contacts } })
+  leaveExcluded(transition)
 }
 
-export function onJobRules(turn: Turn, id: JobId, rules: readonly AudienceRule[]): void {
-  const { jobs, addedRules } = turn.state
+export function onJobRules(transition: Transition, id: JobId, rules: readonly AudienceRule[]): void {
+  const { jobs, addedRules } = transition.state
   const added = rules.filter(({ label }) => jobs[id]?.spec.only?.some((own) => own.label === label) !== true)
   if (added.length === 0) return
   const kept = Object.entries({ ...addedRules, [id]: added }).filter(([job]) => jobs[job] !== undefined)
-  turn.record({ type: 'requester/viewChanged', volatile: true, change: { addedRules: Object.fromEntries(kept) } })
-  leaveExcluded(turn)
+  transition.record({ type: 'requester/viewChanged', volatile: true, change: { addedRules: Object.fromEntries(kept) } })
+  leaveExcluded(transition)
 }
 
-function leaveExcluded(turn: Turn): void {
-  for (const job of Object.values(turn.state.jobs)) {
-    if (chosenProviders(job).every((peer) => turn.allows(job, peer))) continue
+function leaveExcluded(transition: Transition): void {
+  for (const job of Object.values(transition.state.jobs)) {
+    if (chosenProviders(job).every((peer) => transition.allows(job, peer))) continue
     const outcome = outcomeOf(EndCause.noProvider, 'a chosen provider is no longer allowed to run this job')
-    failAttempt(turn, job.job, { outcome, soft: [], hard: [], counted: false, settled: false })
+    failAttempt(transition, job.job, { outcome, soft: [], hard: [], counted: false, settled: false })
   }
 }
 

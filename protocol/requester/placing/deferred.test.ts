@@ -2,7 +2,7 @@ import test from 'ava'
 import type { Command } from '../../inputs.ts'
 import { JOB, Script, specOf } from '../_script.ts'
 import { waitLeftMs } from '../waiting.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 const DAY_MS = 86_400_000
 const waitsFor = [{ job: 'j-0000000000000002', name: 'prepare' }]
@@ -35,7 +35,7 @@ test('it is offered with its final spec, keeps its time of submission, and may q
   t.true(reachesOthers(command(script.pass(DAY_MS), { type: 'offerDeferred', job: JOB, spec })))
   const job = script.state.jobs[JOB]!
   t.like(job, { state: 'offered', attempt: 1, submittedAt, spec, waitsFor: undefined })
-  t.is(waitLeftMs({ at: script } as unknown as Turn, job), 60_000)
+  t.is(waitLeftMs({ at: script } as unknown as Transition, job), 60_000)
   t.deepEqual(command(script, { type: 'offerDeferred', job: JOB, spec }).records, [])
   t.deepEqual(command(script, { type: 'refuseDeferred', job: JOB, detail: 'late' }).records, [])
 })

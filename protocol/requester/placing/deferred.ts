@@ -10,7 +10,7 @@ import type { Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { priceFields } from '../payment/prices.ts'
 import { openOffer } from './offer.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 type CommandOf<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -19,23 +19,30 @@ export function isDeferred(job: Job | undefined): job is Job & Required<Pick<Job
 }
 
 /** Creates a job without offering it. The command may be repeated. */
-export function deferJob(turn: Turn, { job: id, trace, spec, waitsFor }: CommandOf<'deferJob'>): void {
-  if (turn.state.jobs[id] !== undefined) return
-  turn.record({ type: 'requester/deferred', job: id, spec, trace, at: turn.at.wallMs, waitsFor })
-  const job = turn.job(id)
+export function deferJob(transition: Transition, { job: id, trace, spec, waitsFor }: CommandOf<'deferJob'>): void {
+  if (transition.state.jobs[id] !== undefined) return
+  transition.record({ type: 'requester/deferred', job: id, spec, trace, at: transition.at.wallMs, waitsFor })
+  const job = transition.job(id)
   const { name, needs, dryRun } = spec
-  turn.emit(job, 'job:submitted', { name, nodes: needs.nodes, dryRun, waitsFor, ...priceFields(job) })
+  transition.emit(job, 'job:submitted', { name, nodes: needs.nodes, dryRun, waitsFor, ...priceFields(job) })
 }
 
 /** Offers the job with its final spec, which has the results of the other jobs. */
-export function offerDeferred(turn: Turn, { job: id, spec }: CommandOf<'offerDeferred'>): void {
-  const job = turn.state.jobs[id]
+export function offerDeferred(transition: Transition, { job: id, spec }: CommandOf<'offerDeferred'>): void {
+  const job = transition.state.jobs[id]
   if (!isDeferred(job)) return
   const { trace, submittedAt } = job
-  turn.record({ type: 'requester/submitted', job: id, spec, trace, at: submittedAt, readyAt: turn.at.wallMs })
-  openOffer(turn, id)
+  transition.record({
+    type: 'requester/submitted',
+    job: id,
+    spec,
+    trace,
+    at: submittedAt,
+    readyAt: transition.at.wallMs
+  })
+  openOffer(transition, id)
 }
 
-export function refuseDeferred(turn: Turn, id: JobId, detail: string): void {
-  if (isDeferred(turn.state.jobs[id])) endJob(turn, id, outcomeOf(EndCause.notStarted, detail))
+export function refuseDeferred(transition: Transition, id: JobId, detail: string): void {
+  if (isDeferred(transition.state.jobs[id])) endJob(transition, id, outcomeOf(EndCause.notStarted, detail))
 }

@@ -7,49 +7,54 @@ import { JobState } from '../job-states.ts'
 import { restartsOf } from '../losses.ts'
 import { ask, openOffer } from './offer.ts'
 import { isRuledOut } from './plan.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
 
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
-export function onFree(turn: Turn, { from, body }: MessageOf<'free'>): void {
-  const job = turn.state.jobs[body.job]
+export function onFree(transition: Transition, { from, body }: MessageOf<'free'>): void {
+  const job = transition.state.jobs[body.job]
   // No provider knows of a job that waits for other jobs, and none may start it.
   if (job?.waitsFor !== undefined) return
-  if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && turn.allows(job, from)) {
+  if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && transition.allows(job, from)) {
     // Ignore Free for an earlier attempt. It is a duplicate, or it raced with another Free, in which case all providers
     // are asked again shortly.
-    if (job.state === JobState.waiting) return job.attempt === body.attempt ? offerAgain(turn, job, from) : undefined
-    if (job.state === JobState.offered) return askAgain(turn, job, from)
+    if (job.state === JobState.waiting)
+      return job.attempt === body.attempt ? offerAgain(transition, job, from) : undefined
+    if (job.state === JobState.offered) return askAgain(transition, job, from)
     // Its answer to the Award is on its way.
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
   }
-  // If the split fails, the job is offered whole again at once, and must not have lost its turn.
+  // If the split fails, the job is offered whole again at once, and must not have lost its place in the queue.
   if (job?.state === JobState.offered && isSplit(job)) return
-  turn.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
+  transition.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
   // The provider was ruled out while the job waited, and may have been the only one worth waiting for.
-  if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(turn, job.job)
+  if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(transition, job.job)
 }
 
 /** The provider may have refused this very offer a moment ago. */
-function askAgain(turn: Turn, job: Job, from: PeerId): void {
-  const { asked, refused } = turn.live(job.job)
+function askAgain(transition: Transition, job: Job, from: PeerId): void {
+  const { asked, refused } = transition.live(job.job)
   const { [from]: _, ...others } = refused
-  turn.updateLive(job.job, { asked: asked.filter((peer) => peer !== from), refused: others })
-  ask(turn, turn.job(job.job), [from])
+  transition.updateLive(job.job, { asked: asked.filter((peer) => peer !== from), refused: others })
+  ask(transition, transition.job(job.job), [from])
 }
 
 /**
  * A single-node job asks only the sender of Free, because gossiping an offer each time would be too costly in a large
  * network. A multi-node job needs several providers at once, so it asks all.
  */
-function offerAgain(turn: Turn, job: Job, from: PeerId): void {
+function offerAgain(transition: Transition, job: Job, from: PeerId): void {
   const isForOne = job.spec.needs.nodes === 1 && restartsOf(job) === 0
   if (!isForOne) {
-    openOffer(turn, job.job, isSplit(job))
-    return ask(turn, turn.job(job.job), [from])
+    openOffer(transition, job.job, isSplit(job))
+    return ask(transition, transition.job(job.job), [from])
   }
-  turn.record({ type: 'requester/offered', job: job.job, attempt: job.attempt + 1 })
-  turn.emit(turn.job(job.job), 'job:offered', { topics: [], oneIn: 0, calledBy: from })
-  ask(turn, turn.job(job.job), [from], { lookupDone: true, calledBy: from, publishedMonoMs: turn.at.monoMs })
-  turn.scheduleRepeat(job.job)
+  transition.record({ type: 'requester/offered', job: job.job, attempt: job.attempt + 1 })
+  transition.emit(transition.job(job.job), 'job:offered', { topics: [], oneIn: 0, calledBy: from })
+  ask(transition, transition.job(job.job), [from], {
+    lookupDone: true,
+    calledBy: from,
+    publishedMonoMs: transition.at.monoMs
+  })
+  transition.scheduleRepeat(job.job)
 }

@@ -23,7 +23,7 @@ import { isHardFailure } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { poolProvidersOf } from '../state.ts'
 import { isUnproven, unprovenLast } from '../../payment/trust.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { earlierStages, isSplit } from '../split.ts'
 import { plannedAdvance, withAbsence } from './absence.ts'
 import { splitOf } from './split.ts'
@@ -53,21 +53,21 @@ export interface PlanChoice {
  * - Two providers that could not connect are never used together.
  * - After a loss, the gang may be smaller if there are too few bids.
  */
-export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoice {
+export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]): PlanChoice {
   const usable = bids.filter((row) => !isRuledOut(job, row.peer))
   const fresh = usable.filter((row) => !hasFailed(job, row.peer))
   const { needs } = job.spec
-  const { pastFailures, pastLinks } = turn.state
-  const { wallMs } = turn.at
-  const view = viewFor(turn, job, usable)
-  const proven = turn.state.trust?.proven
+  const { pastFailures, pastLinks } = transition.state
+  const { wallMs } = transition.at
+  const view = viewFor(transition, job, usable)
+  const proven = transition.state.trust?.proven
   const pools = [fresh, usable].map((pool) =>
-    failedLast(unprovenLast(turn.context.ranker.rank(pool, needs, job.job, view), proven), pastFailures, wallMs)
+    failedLast(unprovenLast(transition.context.ranker.rank(pool, needs, job.job, view), proven), pastFailures, wallMs)
   )
   const trusted =
     pools[0]?.filter((row) => failedAgoMs(pastFailures, row.peer, wallMs) === undefined && !isUnproven(row, proven)) ??
     []
-  if (isSplit(job)) return splitChoice(turn, job, pools, bids.length - usable.length)
+  if (isSplit(job)) return splitChoice(transition, job, pools, bids.length - usable.length)
   const fewest = fewestNodes(job)
   const areApart = apartIn(job)
   for (let nodes = needs.nodes; nodes >= fewest; nodes--) {
@@ -100,22 +100,23 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
 
 /** A split has no spares, because another provider may not hold the same layers. */
 function splitChoice(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   [fresh = [], usable = []]: RankedBid[][],
   excludedByFailure: number
 ): PlanChoice {
   const survivors = earlierStages(job).map(({ peer }) => peer)
   const trusted = fresh.filter(
-    ({ peer }) => survivors.includes(peer) || failedAgoMs(turn.state.pastFailures, peer, turn.at.wallMs) === undefined
+    ({ peer }) =>
+      survivors.includes(peer) || failedAgoMs(transition.state.pastFailures, peer, transition.at.wallMs) === undefined
   )
   const { members, layers = [] } =
-    splitOf(turn, job, trusted) ?? splitOf(turn, job, fresh) ?? splitOf(turn, job, usable) ?? {}
+    splitOf(transition, job, trusted) ?? splitOf(transition, job, fresh) ?? splitOf(transition, job, usable) ?? {}
   return { ranked: members, nodes: layers.length, layers, excludedByVersions: 0, excludedByUdp: 0, excludedByFailure }
 }
 
 /** What this peer knows of the providers' speeds, and what the job's user wants. */
-export function viewFor({ state, at, context }: Turn, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
+export function viewFor({ state, at, context }: Transition, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
   const { prefer, doneBy } = spec
   // In an untrusted network, Sybil identities could forge any number of speed notes.
   const trustedBids = context.onlyProved ? [] : bids
@@ -158,29 +159,29 @@ export function systemOf({ image, needs }: Pick<JobSpec, 'image' | 'needs'>): { 
 
 /** Records the plan and logs it. Awards follow at once, unless the job is a dry run or waits for a confirmation. */
 export function choosePlan(
-  turn: Turn,
+  transition: Transition,
   id: JobId,
   attempt: number,
   { ranked, nodes, layers }: Pick<PlanChoice, 'nodes' | 'layers'> & { ranked: RankedBid[] },
   funnel: Funnel
 ): void {
-  const { contacts, pastFailures, pastLinks } = turn.state
-  const { spec } = turn.job(id)
+  const { contacts, pastFailures, pastLinks } = transition.state
+  const { spec } = transition.job(id)
   const chosen = ranked.slice(0, nodes).map(({ bid }) => bid)
-  const tooMuch = limitMismatch(turn, turn.job(id), chosen)
+  const tooMuch = limitMismatch(transition, transition.job(id), chosen)
   if (tooMuch !== undefined) {
     const detail = `${OBSTACLES[tooMuch.field]} (the ${nodes} providers need ${tooMuch.asked}, and ${tooMuch.have} is left)`
-    return endJob(turn, id, outcomeOf(EndCause.unpaid, detail), { funnel })
+    return endJob(transition, id, outcomeOf(EndCause.unpaid, detail), { funnel })
   }
   const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
-  const plan = withAbsence(turn, turn.job(id), planRows(ranked, nodes, spec.needs)).map((row, at) => {
-    const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
+  const plan = withAbsence(transition, transition.job(id), planRows(ranked, nodes, spec.needs)).map((row, at) => {
+    const agoMs = failedAgoMs(pastFailures, row.peer, transition.at.wallMs)
     return {
       ...row,
       ...(layers && { layers: layers[at] ?? 0 }),
-      ...poolProvidersOf(turn.live(id)).find(({ peer }) => peer === row.peer),
-      ...plannedPayment(turn, ranked[at] as RankedBid, ranked.slice(0, nodes), spec.times?.graceMs),
-      ...plannedAdvance(turn, turn.job(id), ranked[at] as RankedBid, ranked.slice(0, nodes)),
+      ...poolProvidersOf(transition.live(id)).find(({ peer }) => peer === row.peer),
+      ...plannedPayment(transition, ranked[at] as RankedBid, ranked.slice(0, nodes), spec.times?.graceMs),
+      ...plannedAdvance(transition, transition.job(id), ranked[at] as RankedBid, ranked.slice(0, nodes)),
       ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
@@ -189,9 +190,9 @@ export function choosePlan(
     }
   })
   const rate = tokenRate(spec.split, plan, pastLinks)
-  turn.record({ type: 'requester/planned', job: id, attempt, plan, funnel, nodes })
-  const job = turn.job(id)
-  turn.emit(job, 'job:planned', {
+  transition.record({ type: 'requester/planned', job: id, attempt, plan, funnel, nodes })
+  const job = transition.job(id)
+  transition.emit(job, 'job:planned', {
     plan,
     funnel,
     dryRun: job.spec.dryRun,
@@ -207,28 +208,36 @@ export function choosePlan(
     ...(job.spec.needs.egress === '' ? {} : { egress: job.spec.needs.egress })
   })
   if (job.spec.dryRun)
-    return endJob(turn, id, outcomeOf(EndCause.succeeded, 'dry run: nothing was committed'), { funnel })
-  if (!job.spec.confirm) return sendAwards(turn, id)
-  const validMs = Math.min(...ranked.slice(0, nodes).map((row) => row.atMonoMs + row.bid.validMs - turn.at.monoMs))
-  turn.timer(Math.max(1, Math.min(validMs, BID_VALID_MS)), id, 'phase')
+    return endJob(transition, id, outcomeOf(EndCause.succeeded, 'dry run: nothing was committed'), { funnel })
+  if (!job.spec.confirm) return sendAwards(transition, id)
+  const validMs = Math.min(
+    ...ranked.slice(0, nodes).map((row) => row.atMonoMs + row.bid.validMs - transition.at.monoMs)
+  )
+  transition.timer(Math.max(1, Math.min(validMs, BID_VALID_MS)), id, 'phase')
 }
 
 /** The user's answer to a plan that waits for it. */
-export function onConfirm(turn: Turn, id: JobId, accept: boolean): void {
-  const job = turn.state.jobs[id]
+export function onConfirm(transition: Transition, id: JobId, accept: boolean): void {
+  const job = transition.state.jobs[id]
   if (job?.state !== JobState.planned) return
-  if (accept) sendAwards(turn, id)
-  else endJob(turn, id, outcomeOf(EndCause.stopped, 'the plan was declined'), { funnel: job.funnel })
+  if (accept) sendAwards(transition, id)
+  else endJob(transition, id, outcomeOf(EndCause.stopped, 'the plan was declined'), { funnel: job.funnel })
 }
 
 /** The bids of an unconfirmed plan have expired. Asks for new ones, a limited number of times. */
-export function onPlanStale(turn: Turn, job: Job): void {
+export function onPlanStale(transition: Transition, job: Job): void {
   if (job.replans + 1 >= MAX_PLANS) {
-    return endJob(turn, job.job, outcomeOf(EndCause.stopped, 'the plan was not confirmed in time'), {
+    return endJob(transition, job.job, outcomeOf(EndCause.stopped, 'the plan was not confirmed in time'), {
       funnel: job.funnel
     })
   }
-  retryAttempt(turn, job.job, { failure: undefined, counted: false, replanned: true, waitMs: 1, funnel: job.funnel })
+  retryAttempt(transition, job.job, {
+    failure: undefined,
+    counted: false,
+    replanned: true,
+    waitMs: 1,
+    funnel: job.funnel
+  })
 }
 
 /** How many more providers than needed get an Award: 1 for up to 4 nodes, else 2 (README section 5). */

@@ -9,7 +9,7 @@ import { relationOf } from '../audience.ts'
 import type { Job } from '../job.ts'
 import { fewestNodes } from '../losses.ts'
 import { priceFields } from '../payment/prices.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { busyRefusals, waitLeftMs } from '../waiting.ts'
 import { isRuledOut } from './plan.ts'
 
@@ -23,8 +23,8 @@ const TRANSIENT_CODES: readonly RefusalCode[] = [RefusalCode.term, RefusalCode.d
 type Pool = PoolStatus & { peer: PeerId }
 
 /** A pool's providers are alike: if one cannot run the job, starting more is pointless. */
-export function isUnfitPool(turn: Turn, job: Job, pool: PeerId): boolean {
-  const { pools, refused } = turn.live(job.job)
+export function isUnfitPool(transition: Transition, job: Job, pool: PeerId): boolean {
+  const { pools, refused } = transition.live(job.job)
   const { idle = [], busy = [] } = pools?.[pool] ?? {}
   const hasRefused = (peer: PeerId): boolean =>
     refused[peer]?.final === true && !TRANSIENT_CODES.includes(refused[peer].code)
@@ -32,28 +32,28 @@ export function isUnfitPool(turn: Turn, job: Job, pool: PeerId): boolean {
 }
 
 /** The pools that could start providers for the job, the best first. The order is the same in each attempt. */
-function poolsOf(turn: Turn, job: Job): Pool[] {
-  const rank = ({ peer }: Pool): number => RELATIONS.indexOf(relationOf(turn.state.contacts, peer))
-  return Object.entries(turn.live(job.job).pools ?? {})
+function poolsOf(transition: Transition, job: Job): Pool[] {
+  const rank = ({ peer }: Pool): number => RELATIONS.indexOf(relationOf(transition.state.contacts, peer))
+  return Object.entries(transition.live(job.job).pools ?? {})
     .map(([peer, status]) => ({ ...status, peer }))
-    .filter(({ peer }) => turn.allows(job, peer) && !isUnfitPool(turn, job, peer))
+    .filter(({ peer }) => transition.allows(job, peer) && !isUnfitPool(transition, job, peer))
     .toSorted((a, b) => rank(a) - rank(b) || (a.peer < b.peer ? -1 : 1))
 }
 
-export function poolFunnel(turn: Turn, job: Job): Pick<Funnel, 'pools'> {
-  const pools = poolsOf(turn, job).map((pool) => {
-    const late = isOverdue(turn, job, pool) ? pool.pending || 'its providers did not bid in time' : ''
+export function poolFunnel(transition: Transition, job: Job): Pick<Funnel, 'pools'> {
+  const pools = poolsOf(transition, job).map((pool) => {
+    const late = isOverdue(transition, job, pool) ? pool.pending || 'its providers did not bid in time' : ''
     const problem = pool.problem || late
-    const bidders = pool.idle.filter((peer) => peer in turn.live(job.job).bids)
+    const bidders = pool.idle.filter((peer) => peer in transition.live(job.job).bids)
     return { peer: pool.peer, room: Math.max(0, pool.room - bidders.length), ...(problem !== '' && { problem }) }
   })
   return pools.length === 0 ? {} : { pools }
 }
 
 /** The margin lets the pool notice its own timeout first, and name the cause. */
-function isOverdue(turn: Turn, job: Job, { timeoutMs }: Pool): boolean {
-  const { firstMonoMs = turn.at.monoMs } = turn.live(job.job).demanded ?? {}
-  return turn.at.monoMs - firstMonoMs > Math.min(timeoutMs, MAX_POOL_WAIT_MS) + DEMAND_TTL_MS
+function isOverdue(transition: Transition, job: Job, { timeoutMs }: Pool): boolean {
+  const { firstMonoMs = transition.at.monoMs } = transition.live(job.job).demanded ?? {}
+  return transition.at.monoMs - firstMonoMs > Math.min(timeoutMs, MAX_POOL_WAIT_MS) + DEMAND_TTL_MS
 }
 
 /**
@@ -62,16 +62,16 @@ function isOverdue(turn: Turn, job: Job, { timeoutMs }: Pool): boolean {
  * @returns whether it waits
  */
 export function waitForPools(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   { bids, funnel, isPatient }: { bids: ReceivedBid[]; funnel: Funnel; isPatient: boolean }
 ): boolean {
   const { nodes } = job.spec.needs
-  const live = turn.live(job.job)
+  const live = transition.live(job.job)
   if (funnel.pools === undefined || job.spec.dryRun) return false
   // Only the sender of Free was asked, and other providers may be free.
   if (live.calledBy !== undefined) return false
-  const pools = poolsOf(turn, job).filter((pool) => isPatient || !isOverdue(turn, job, pool))
+  const pools = poolsOf(transition, job).filter((pool) => isPatient || !isOverdue(transition, job, pool))
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
   // Enough bids but no gang means that the bidders are incompatible, so pools must supply all members.
   const others =
@@ -81,21 +81,32 @@ export function waitForPools(
   if (shares.length === 0 || total < fewestNodes(job)) return false
   const awaited = shares.map(({ peer, providers, idle, expectedMs, pending }) => {
     const expiring = idle.filter((each) => live.refused[each]?.code === RefusalCode.term)
-    turn.send(peer, { ...demandOf(turn, job, providers), expiring })
+    transition.send(peer, { ...demandOf(transition, job, providers), expiring })
     const starting = providers - usable.filter((bid) => idle.includes(bid.peer)).length
     return { peer, starting: Math.max(0, starting), expectedMs, ...(pending !== '' && { pending }) }
   })
-  const leftMs = waitLeftMs(turn, job)
-  const busy = busyRefusals(turn, job.job).length
-  const waits = { busy, calls: shares.length, pools: awaited, ...(leftMs > 0 && { untilAt: turn.at.wallMs + leftMs }) }
+  const leftMs = waitLeftMs(transition, job)
+  const busy = busyRefusals(transition, job.job).length
+  const waits = {
+    busy,
+    calls: shares.length,
+    pools: awaited,
+    ...(leftMs > 0 && { untilAt: transition.at.wallMs + leftMs })
+  }
   const asked = shares.map(({ peer }) => peer)
-  const { monoMs } = turn.at
-  turn.updateLive(job.job, {
+  const { monoMs } = transition.at
+  transition.updateLive(job.job, {
     waits,
     demanded: { firstMonoMs: monoMs, ...live.demanded, lastMonoMs: monoMs, pools: asked }
   })
-  turn.emit(job, 'job:waiting', { ...waits, waitMs: DEMAND_EVERY_MS, ...priceFields(job, funnel.prices) })
-  retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs: DEMAND_EVERY_MS, funnel, busy: asked })
+  transition.emit(job, 'job:waiting', { ...waits, waitMs: DEMAND_EVERY_MS, ...priceFields(job, funnel.prices) })
+  retryAttempt(transition, job.job, {
+    failure: undefined,
+    counted: false,
+    waitMs: DEMAND_EVERY_MS,
+    funnel,
+    busy: asked
+  })
   return true
 }
 
@@ -111,8 +122,8 @@ function divide(wanted: number, pools: readonly Pool[]): Array<Pool & { provider
 }
 
 /** Whether the pools that the job waits for have stopped answering. They may be restarting. */
-export function arePoolsAway(turn: Turn, job: Job): boolean {
-  const { refused, demanded } = turn.live(job.job)
-  if (demanded === undefined || turn.at.monoMs - demanded.lastMonoMs > POOL_RESTART_MS) return false
+export function arePoolsAway(transition: Transition, job: Job): boolean {
+  const { refused, demanded } = transition.live(job.job)
+  if (demanded === undefined || transition.at.monoMs - demanded.lastMonoMs > POOL_RESTART_MS) return false
   return demanded.pools.some((peer) => refused[peer] === undefined)
 }

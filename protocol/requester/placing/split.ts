@@ -12,25 +12,30 @@ import type { Job, PlanRow } from '../job.ts'
 import { obstacleIn } from '../payment/obstacles.ts'
 import { asSplit, earlierStages, isSplit, modelOf } from '../split.ts'
 import { mismatchWords, refusalLabel } from '../../market/refusal-words.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 const MIB = 1024 * 1024
 /** How long the members of the earlier split get to end their leases. */
 const SURVIVOR_WAIT_MS = 20_000
 
 /** Whether there is anybody to ask for a split. */
-export function maySplit(turn: Turn, job: Job): boolean {
+export function maySplit(transition: Transition, job: Job): boolean {
   if (isSplit(job) || modelOf(job) === undefined) return false
-  return turn.audience(asSplit(job))?.some((peer) => peer !== turn.context.self || turn.state.offering) === true
+  return (
+    transition.audience(asSplit(job))?.some((peer) => peer !== transition.context.self || transition.state.offering) ===
+    true
+  )
 }
 
 /** The best split of these bids. */
-export function splitOf(turn: Turn, job: Job, ranked: RankedBid[]): Layout<RankedBid> | undefined {
+export function splitOf(transition: Transition, job: Job, ranked: RankedBid[]): Layout<RankedBid> | undefined {
   const model = modelOf(job)
   const areApart = apartIn(job)
   const accepts = (gang: RankedBid[]): boolean =>
     isAffordable(job, gang) && chooseGroup(gang, gang.length, job.spec.needs, areApart) !== undefined
-  return model && chooseSplit(model, ranked, { links: turn.state.pastLinks, earlier: earlierStages(job), accepts })
+  return (
+    model && chooseSplit(model, ranked, { links: transition.state.pastLinks, earlier: earlierStages(job), accepts })
+  )
 }
 
 /** The price limit and a service's budget were meant for one GPU, so the members share them. */
@@ -45,9 +50,9 @@ export function fitsAlone({ unsplitNeeds: needs }: Job, { bid }: ReceivedBid): b
 }
 
 /** Whether a member of the earlier split is probably still busy with it. */
-export function awaitsSurvivor(turn: Turn, job: Job): boolean {
-  if (!isSplit(job) || Math.abs(turn.at.wallMs - (job.lostAt ?? job.submittedAt)) > SURVIVOR_WAIT_MS) return false
-  const { refused, bids } = turn.live(job.job)
+export function awaitsSurvivor(transition: Transition, job: Job): boolean {
+  if (!isSplit(job) || Math.abs(transition.at.wallMs - (job.lostAt ?? job.submittedAt)) > SURVIVOR_WAIT_MS) return false
+  const { refused, bids } = transition.live(job.job)
   const { split } = job.spec
   return earlierStages(job).some(({ peer, layers }, rank, { length }) => {
     const { units = [], largerGpuBusy = false } = bids[peer]?.bid ?? {}

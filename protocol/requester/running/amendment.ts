@@ -7,16 +7,17 @@ import { endKey, type Gang, type GangMember, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { elapsedMs } from '../phases.ts'
 import { forRelays, gangFrom } from '../placing/commit.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { hasSeenEnd, recordLosses } from './recovery.ts'
 import { openChannels } from '../payment/deposits.ts'
 
 export type Amendable = Gang & { commit: Commit }
 
 /** The gang, while its training runs and can take changes. */
-export function amendable(turn: Turn, job: Job): Amendable | undefined {
+export function amendable(transition: Transition, job: Job): Amendable | undefined {
   const gang = gangOf(job)
-  const isRunning = job.state === JobState.running && !job.stopAsked && turn.live(job.job).inspection === undefined
+  const isRunning =
+    job.state === JobState.running && !job.stopAsked && transition.live(job.job).inspection === undefined
   if (!isRunning || gang?.commit === undefined || gang.sync?.started !== true || hasSeenEnd(job, gang)) return undefined
   return { ...gang, commit: gang.commit }
 }
@@ -25,9 +26,9 @@ export function presentMembers(job: Job, { members, lost, attempt }: Gang): Gang
   return members.filter(({ peer }) => lost?.[peer] === undefined && job.ends[endKey(attempt, peer)] === undefined)
 }
 
-function heardMembers(turn: Turn, job: Job, gang: Gang): GangMember[] {
-  const { heard } = turn.live(job.job)
-  return presentMembers(job, gang).filter(({ peer }) => turn.at.monoMs - (heard[peer] ?? -Infinity) <= HEARD_MS)
+function heardMembers(transition: Transition, job: Job, gang: Gang): GangMember[] {
+  const { heard } = transition.live(job.job)
+  return presentMembers(job, gang).filter(({ peer }) => transition.at.monoMs - (heard[peer] ?? -Infinity) <= HEARD_MS)
 }
 
 /** Rank 0 writes the script's checkpoints and results, which no replacement does. So only a restart replaces it. */
@@ -42,15 +43,18 @@ export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
  * Appoints a new lead if the current one resigned or is silent, and enough members are reachable. Returns whether it
  * did.
  */
-export function failOver(turn: Turn, job: Job, silence: string | undefined): boolean {
-  const gang = amendable(turn, job)
+export function failOver(transition: Transition, job: Job, silence: string | undefined): boolean {
+  const gang = amendable(transition, job)
   if (gang === undefined) return false
   const { driver: peer } = gang
   const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
   // A LeaseEnd without output means resignation: a lead that decided the outcome would have packed its output.
   const detail = end !== undefined && end.output === undefined ? end.detail : silence
-  if (detail === undefined || !canSpare(heardMembers(turn, job, gang), peer, job.spec.needs.minNodes)) return false
-  amend(turn, job, gang, { loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_LOSS_CHARS) } })
+  if (detail === undefined || !canSpare(heardMembers(transition, job, gang), peer, job.spec.needs.minNodes))
+    return false
+  amend(transition, job, gang, {
+    loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_LOSS_CHARS) }
+  })
   return true
 }
 
@@ -61,31 +65,31 @@ interface Change {
   added?: Member
 }
 
-export function amend(turn: Turn, before: Job, gang: Amendable, { loss, replaced, added }: Change): void {
+export function amend(transition: Transition, before: Job, gang: Amendable, { loss, replaced, added }: Change): void {
   if (loss !== undefined) {
-    recordLosses(turn, before, gang, [loss], replaced && { replaced })
-    release(turn, before, [loss.peer], EndCause.released)
+    recordLosses(transition, before, gang, [loss], replaced && { replaced })
+    release(transition, before, [loss.peer], EndCause.released)
   }
-  const job = turn.job(before.job)
-  const commit = nextCommit(turn, job, { ...gang, ...gangOf(job) }, added === undefined ? [] : [added])
+  const job = transition.job(before.job)
+  const commit = nextCommit(transition, job, { ...gang, ...gangOf(job) }, added === undefined ? [] : [added])
   // The monotonic clock may not have caught up with a sleep yet, and a replacement is not paid for that time.
   const addedMs = Math.max(
-    elapsedMs(turn.state, job.job, turn.at.monoMs),
-    turn.at.wallMs - (gang.startedAt ?? Infinity)
+    elapsedMs(transition.state, job.job, transition.at.monoMs),
+    transition.at.wallMs - (gang.startedAt ?? Infinity)
   )
-  const members = gangFrom(turn, commit, job.spec.needs, undefined)
+  const members = gangFrom(transition, commit, job.spec.needs, undefined)
     .members.slice(gang.members.length)
     .map((member) => ({ ...member, replaces: added?.replaces ?? 0, addedMs }))
-  turn.record({ type: 'requester/amended', job: job.job, attempt: job.attempt, commit, added: members })
-  if (added !== undefined) openChannels(turn, [added])
+  transition.record({ type: 'requester/amended', job: job.job, attempt: job.attempt, commit, added: members })
+  if (added !== undefined) openChannels(transition, [added])
   const { driver } = commit
-  if (driver !== gang.driver) turn.emit(job, 'job:lead-changed', { peer: driver, name: nameOf(job, driver) })
-  repeatAmendment(turn, turn.job(job.job))
+  if (driver !== gang.driver) transition.emit(job, 'job:lead-changed', { peer: driver, name: nameOf(job, driver) })
+  repeatAmendment(transition, transition.job(job.job))
 }
 
-function nextCommit(turn: Turn, job: Job, gang: Amendable, added: Member[]): Commit {
+function nextCommit(transition: Transition, job: Job, gang: Amendable, added: Member[]): Commit {
   const originals = presentMembers(job, gang).filter(isOriginal)
-  const next = heardMembers(turn, job, gang).find(isOriginal) ?? originals[0]
+  const next = heardMembers(transition, job, gang).find(isOriginal) ?? originals[0]
   const driver = gang.lost?.[gang.driver] === undefined || next === undefined ? gang.driver : next.peer
   const lost = Object.entries(gang.lost ?? {}).map(([peer, { cause, detail }]) => ({ peer, cause, detail }))
   const commit: Commit = {
@@ -96,16 +100,16 @@ function nextCommit(turn: Turn, job: Job, gang: Amendable, added: Member[]): Com
     delegates: [...new Set([driver, ...originals.map(({ peer }) => peer)])],
     amendment: { revision: revisionOf(gang.commit) + 1, lost }
   }
-  return turn.audience(job) === undefined ? commit : { ...commit, relayCommit: forRelays(turn, commit) }
+  return transition.audience(job) === undefined ? commit : { ...commit, relayCommit: forRelays(transition, commit) }
 }
 
 /** Sends the latest Commit to the members that have not acknowledged it. */
-export function repeatAmendment(turn: Turn, job: Job): void {
+export function repeatAmendment(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang?.commit === undefined) return
-  const { revisions = {} } = turn.live(job.job)
+  const { revisions = {} } = transition.live(job.job)
   for (const { peer } of presentMembers(job, gang))
-    if ((revisions[peer] ?? 0) < revisionOf(gang.commit)) turn.send(peer, gang.commit)
+    if ((revisions[peer] ?? 0) < revisionOf(gang.commit)) transition.send(peer, gang.commit)
 }
 
 /** Whether another member leads the attempt than at its start. */

@@ -15,7 +15,7 @@ import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted, withUnpaidR
 import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
 import { noteStart } from './receipts.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { checkedOutcome, takeResultSync } from './sync.ts'
 import { isOriginal } from '../../messages/roster.ts'
 import { hasNewLead } from './amendment.ts'
@@ -29,69 +29,75 @@ const FORMING: readonly JobState[] = [JobState.committing, JobState.forming, Job
  * The lead reports that the attempt is over. Usually the acknowledgement of its LeaseEnd or Result is the answer. An
  * attempt that never started has no Result, so here the answer is ResultAck.
  */
-export function onFinish(turn: Turn, message: Signed<Finish>): void {
+export function onFinish(transition: Transition, message: Signed<Finish>): void {
   const { body: finish, from } = message
-  const job = turn.state.jobs[finish.job]
+  const job = transition.state.jobs[finish.job]
   const gang = job?.gangs[finish.attempt]
   if (job === undefined || gang?.driver !== from) return
   // Data sets may fail before the start, which is final, or after it, when a Result follows.
   const isFinal = isFinalFault(finish.outcome.cause, job.spec)
   if ((isFinal && gang.startedAt === undefined) || neverStarted(finish.outcome))
-    acknowledge(turn, finish.job, finish.attempt, [from])
-  else noteStart(turn, job, gang)
+    acknowledge(transition, finish.job, finish.attempt, [from])
+  else noteStart(transition, job, gang)
   if (job.attempt !== finish.attempt || job.state === JobState.ended) return
-  turn.hear(job.job, [from])
+  transition.hear(job.job, [from])
   // The lead is still collecting outputs. It only counts as lost if it falls silent.
-  if (job.state === JobState.finishing) return turn.exitTimer(job.job)
+  if (job.state === JobState.finishing) return transition.exitTimer(job.job)
   // Check this first: if this peer missed the start, the attempt may have lapsed for that reason, and its storage is
   // worth continuing from.
-  const { again, judged } = judgeLoss(turn, turn.job(job.job), finish.outcome)
-  if (again) return loseAttempt(turn, turn.job(job.job), finish.outcome, judged)
+  const { again, judged } = judgeLoss(transition, transition.job(job.job), finish.outcome)
+  if (again) return loseAttempt(transition, transition.job(job.job), finish.outcome, judged)
   if (FORMING.includes(job.state)) {
-    if (isFinal) return endUnrunnable(turn, job, finish.outcome)
+    if (isFinal) return endUnrunnable(transition, job, finish.outcome)
     if (endsAttemptOnly(finish.outcome) || finish.outcome.cause === EndCause.dataFailed)
-      return attemptOver(turn, job, finish.outcome)
+      return attemptOver(transition, job, finish.outcome)
   }
   if (nextJobState(job.state, 'finish') === undefined) return
-  turn.record({ type: 'requester/finished', job: job.job, attempt: job.attempt, outcome: finish.outcome, ...judged })
-  turn.emit(job, 'job:finishing', outcomeFields(withUnpaidReason(job, finish.outcome)))
-  turn.timer(FINISH_ASK_MS, job.job, 'repeat')
+  transition.record({
+    type: 'requester/finished',
+    job: job.job,
+    attempt: job.attempt,
+    outcome: finish.outcome,
+    ...judged
+  })
+  transition.emit(job, 'job:finishing', outcomeFields(withUnpaidReason(job, finish.outcome)))
+  transition.timer(FINISH_ASK_MS, job.job, 'repeat')
 }
 
 /** The Result from the lead, or from the holder of the copy if the lead is silent. */
-export function onResult(turn: Turn, message: Signed<Result>): void {
+export function onResult(transition: Transition, message: Signed<Result>): void {
   const { body: result, from } = message
-  const job = turn.state.jobs[result.job]
+  const job = transition.state.jobs[result.job]
   const gang = job?.gangs[result.attempt]
   // A lead that was replaced no longer speaks for the attempt.
   if (hasNewLead(gang) && from !== gang?.driver && gang?.lost?.[from] !== undefined)
-    return acknowledge(turn, result.job, result.attempt, [from])
+    return acknowledge(transition, result.job, result.attempt, [from])
   if (job === undefined || gang === undefined || !gang.delegates.includes(from)) return
-  if (from === gang.driver && !neverStarted(result.outcome)) noteStart(turn, job, gang)
+  if (from === gang.driver && !neverStarted(result.outcome)) noteStart(transition, job, gang)
   if (isLateResult(job, gang, message)) {
     // Merge in the salvaged outputs, which may be from members that the lead had lost.
     const { outputs = [], holders = [] } = job.result ?? {}
     const all = { ...result, outputs: [...result.outputs, ...outputs], holders: [...result.holders, ...holders] }
     const kept = { ...all, ...restrictToMembers(job, all) }
-    turn.record({ type: 'requester/resultCame', job: job.job, attempt: job.attempt, result: kept })
+    transition.record({ type: 'requester/resultCame', job: job.job, attempt: job.attempt, result: kept })
   }
-  if (turn.job(job.job).awaitsFiles === true && job.attempt === result.attempt)
-    return fetchResult(turn, turn.job(job.job))
+  if (transition.job(job.job).awaitsFiles === true && job.attempt === result.attempt)
+    return fetchResult(transition, transition.job(job.job))
   if (job.state === JobState.ended || job.attempt !== result.attempt)
-    return acknowledge(turn, result.job, result.attempt, [from])
-  if (from !== gang.driver && !trustsCopy(turn, job, gang, result.outcome)) return
-  const { again, judged } = judgeLoss(turn, turn.job(job.job), result.outcome)
+    return acknowledge(transition, result.job, result.attempt, [from])
+  if (from !== gang.driver && !trustsCopy(transition, job, gang, result.outcome)) return
+  const { again, judged } = judgeLoss(transition, transition.job(job.job), result.outcome)
   if (again) {
-    acknowledge(turn, result.job, result.attempt, [from])
-    return loseAttempt(turn, turn.job(job.job), result.outcome, judged)
+    acknowledge(transition, result.job, result.attempt, [from])
+    return loseAttempt(transition, transition.job(job.job), result.outcome, judged)
   }
   // A stopped job has no next attempt, so it keeps the result of one whose start it has missed.
   if (endsAttemptOnly(result.outcome) && FORMING.includes(job.state) && !job.stopAsked) {
-    acknowledge(turn, result.job, result.attempt, [from])
-    return attemptOver(turn, job, result.outcome)
+    acknowledge(transition, result.job, result.attempt, [from])
+    return attemptOver(transition, job, result.outcome)
   }
   // If Finish already reported this end, judging it again would count the loss twice.
-  takeResult(turn, job, result, job.finish === undefined ? judged : {})
+  takeResult(transition, job, result, job.finish === undefined ? judged : {})
 }
 
 /** Whether this is the Result of a lead that was lost when the job ended, and has since returned. */
@@ -105,117 +111,118 @@ function isLateResult(job: Job, gang: Gang, { from, body }: Signed<Result>): boo
  * A download of the result has ended. Missing files are retried once quickly, then every minute, which gives a host
  * time to reboot.
  */
-export function onResultFetched(turn: Turn, report: Extract<Report, { type: 'resultFetched' }>): void {
-  const job = turn.state.jobs[report.job]
+export function onResultFetched(transition: Transition, report: Extract<Report, { type: 'resultFetched' }>): void {
+  const job = transition.state.jobs[report.job]
   if (job?.attempt !== report.attempt) return
   const isWorthIt = report.missing.length > 0 && report.isFinal !== true
   if (job.awaitsFiles === true && !isWorthIt) {
-    turn.record({ type: 'requester/filesCame', job: job.job, attempt: job.attempt, missing: report.missing })
-    return acknowledgeResult(turn, turn.job(job.job))
+    transition.record({ type: 'requester/filesCame', job: job.job, attempt: job.attempt, missing: report.missing })
+    return acknowledgeResult(transition, transition.job(job.job))
   }
   if (job.state !== JobState.fetching) return
   const gang = gangOf(job)
   if (isWorthIt && gang?.terms.unattended === true) {
-    askStatus(turn, job)
-    if (awaitsDownload(turn, job, gang)) return
+    askStatus(transition, job)
+    if (awaitsDownload(transition, job, gang)) return
   }
-  const { fetches } = turn.live(job.job)
+  const { fetches } = transition.live(job.job)
   if (isWorthIt && fetches + 1 < MAX_FETCHES) {
-    if (fetches === 0) return turn.scheduleRepeat(job.job, true)
-    turn.emit(job, 'job:result-awaited', { names: report.missing.map(({ name }) => name) })
-    return turn.updateLive(job.job, { fetches: fetches + 1 })
+    if (fetches === 0) return transition.scheduleRepeat(job.job, true)
+    transition.emit(job, 'job:result-awaited', { names: report.missing.map(({ name }) => name) })
+    return transition.updateLive(job.job, { fetches: fetches + 1 })
   }
-  acceptResult(turn, job, report.missing, isWorthIt)
+  acceptResult(transition, job, report.missing, isWorthIt)
 }
 
 /**
  * Accepts the result with the files downloaded so far. The same record ends the job, so this happens once (I6).
  * @param awaitsFiles withholds the acknowledgement, so that providers keep the missing files and resend the Result
  */
-export function acceptResult(turn: Turn, job: Job, missing: Output[], awaitsFiles = false): void {
+export function acceptResult(transition: Transition, job: Job, missing: Output[], awaitsFiles = false): void {
   if (job.result === undefined || gangOf(job) === undefined) return
-  endJob(turn, job.job, checkedOutcome(job, job.result, missing), { result: job.result, missing, awaitsFiles })
-  if (!awaitsFiles) acknowledgeResult(turn, job)
+  endJob(transition, job.job, checkedOutcome(job, job.result, missing), { result: job.result, missing, awaitsFiles })
+  if (!awaitsFiles) acknowledgeResult(transition, job)
 }
 
-function acknowledgeResult(turn: Turn, job: Job): void {
+function acknowledgeResult(transition: Transition, job: Job): void {
   const driver = gangOf(job)?.driver
   if (job.result === undefined || driver === undefined) return
-  acknowledge(turn, job.job, job.attempt, [...new Set([driver, ...job.result.holders])])
+  acknowledge(transition, job.job, job.attempt, [...new Set([driver, ...job.result.holders])])
 }
 
 /** Requests the files of the result. Idempotent, so it is also used for repeats and after a restart. */
-export function fetchResult(turn: Turn, job: Job): void {
+export function fetchResult(transition: Transition, job: Job): void {
   if (job.result === undefined) return
   const { outputs, log, holders } = job.result
-  turn.effects.push({ type: 'fetchResult', job: job.job, attempt: job.attempt, outputs, log, holders })
+  transition.effects.push({ type: 'fetchResult', job: job.job, attempt: job.attempt, outputs, log, holders })
 }
 
 /** No report came for a while. The files are requested again for as long as results are kept. */
-export function onFetchTimeout(turn: Turn, job: Job): void {
+export function onFetchTimeout(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   const since = gang?.committedAt ?? job.submittedAt
-  if (turn.at.wallMs - since > (gang?.terms.retentionMs ?? 0) + job.spec.needs.termMs) {
-    return acceptResult(turn, job, job.result?.outputs ?? [])
+  if (transition.at.wallMs - since > (gang?.terms.retentionMs ?? 0) + job.spec.needs.termMs) {
+    return acceptResult(transition, job, job.result?.outputs ?? [])
   }
-  fetchResult(turn, job)
-  turn.exitTimer(job.job)
+  fetchResult(transition, job)
+  transition.exitTimer(job.job)
 }
 
 /** The lead is lost. The other members stop; then their outputs are collected, or another attempt follows. */
-export function loseLead(turn: Turn, id: JobId, cause: EndCause, detail: string): void {
-  const job = turn.job(id)
+export function loseLead(transition: Transition, id: JobId, cause: EndCause, detail: string): void {
+  const job = transition.job(id)
   const gang = gangOf(job)
   if (gang === undefined || nextJobState(job.state, 'lose') === undefined) return
   const stopped = job.stopAsked ? EndCause.stopped : cause
-  const known = job.finish?.cause === EndCause.succeeded ? undefined : (job.finish ?? turn.live(id).inspection?.outcome)
+  const known =
+    job.finish?.cause === EndCause.succeeded ? undefined : (job.finish ?? transition.live(id).inspection?.outcome)
   const outcome = known ?? {
     ...outcomeOf(stopped, GIVEN_UP + detail, gang.driver),
     exitCode: job.finish?.exitCode ?? 0
   }
   // A program that succeeded is not run again, even if its outputs are lost.
-  const verdict = judgeLoss(turn, job, outcome)
+  const verdict = judgeLoss(transition, job, outcome)
   const again = job.finish?.cause !== EndCause.succeeded && verdict.again
   const about = { job: id, attempt: job.attempt, outcome, ...(job.finish === undefined ? verdict.judged : {}) }
-  turn.record({ type: 'requester/lost', ...about, ...(again ? { again, at: turn.at.wallMs } : {}) })
-  turn.emit(job, 'job:driver-lost', { ...outcomeFields(outcome), again })
-  repeatSalvage(turn, turn.job(id))
-  salvageWhenDone(turn, id)
+  transition.record({ type: 'requester/lost', ...about, ...(again ? { again, at: transition.at.wallMs } : {}) })
+  transition.emit(job, 'job:driver-lost', { ...outcomeFields(outcome), again })
+  repeatSalvage(transition, transition.job(id))
+  salvageWhenDone(transition, id)
 }
 
 /** Sends Release to every member that has not ended, and asks whether anybody has the result. */
-export function repeatSalvage(turn: Turn, job: Job): void {
+export function repeatSalvage(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined) return
-  release(turn, job, unendedMembers(job, gang), EndCause.driverLost)
-  askStatus(turn, job)
-  turn.scheduleRepeat(job.job)
+  release(transition, job, unendedMembers(job, gang), EndCause.driverLost)
+  askStatus(transition, job)
+  transition.scheduleRepeat(job.job)
 }
 
 /**
  * Builds a result from the surviving members' outputs, once they have all ended or time is up. If one of them saw the
  * program end, it may have or still get a copy of the real Result, so the full timeout is used.
  */
-export function salvageWhenDone(turn: Turn, id: JobId, timeIsOver = false): void {
-  const job = turn.job(id)
+export function salvageWhenDone(transition: Transition, id: JobId, timeIsOver = false): void {
+  const job = transition.job(id)
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.salvaging) return
-  if (job.again === true) return restartWhenEnded(turn, job, timeIsOver)
+  if (job.again === true) return restartWhenEnded(transition, job, timeIsOver)
   if (!timeIsOver && unendedMembers(job, gang).length > 0 && !allEndedForLeadLoss(job, gang)) return
-  if (timeIsOver && isMemberSaving(turn, job, gang)) return turn.timer(WATCH_EVERY_MS, id, 'phase')
+  if (timeIsOver && isMemberSaving(transition, job, gang)) return transition.timer(WATCH_EVERY_MS, id, 'phase')
   const outcome = job.finish ?? outcomeOf(EndCause.driverLost, '', gang.driver)
   const outputs = salvagedOutputs(job, gang)
-  if (outputs.length === 0) return endJob(turn, id, outcome)
+  if (outputs.length === 0) return endJob(transition, id, outcome)
   const holders = outputs.map((output) => output.peer)
   const log = { sha256: '', sizeBytes: 0 }
-  takeResult(turn, job, { type: 'result', job: id, attempt: job.attempt, outcome, outputs, log, holders })
+  takeResult(transition, job, { type: 'result', job: id, attempt: job.attempt, outcome, outputs, log, holders })
 }
 
 /** Whether a member that still responds may be in a grace period that outlasts the usual timeout. */
-function isMemberSaving(turn: Turn, job: Job, gang: Gang): boolean {
+function isMemberSaving(transition: Transition, job: Job, gang: Gang): boolean {
   const { graceMs } = gang.terms
-  const { heard, enteredMonoMs } = turn.live(job.job)
-  const { monoMs } = turn.at
+  const { heard, enteredMonoMs } = transition.live(job.job)
+  const { monoMs } = transition.at
   if (graceMs === undefined || monoMs - enteredMonoMs >= SALVAGE_MS + graceMs) return false
   return unendedMembers(job, gang).some((peer) => monoMs - (heard[peer] ?? -Infinity) <= LOST_MS)
 }
@@ -224,49 +231,50 @@ function isMemberSaving(turn: Turn, job: Job, gang: Gang): boolean {
  * Asks the lead and the holder of the copy for the state of the attempt. The holder is the next delegate that is not
  * lost.
  */
-export function askStatus(turn: Turn, job: Job): void {
+export function askStatus(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined) return
-  const isThere = (peer: PeerId): boolean => peer !== turn.context.self && gang.lost?.[peer] === undefined
+  const isThere = (peer: PeerId): boolean => peer !== transition.context.self && gang.lost?.[peer] === undefined
   const holder = gang.delegates.find((peer) => peer !== gang.driver && isThere(peer))
   for (const peer of [gang.driver, ...(holder === undefined ? [] : [holder])])
-    turn.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
+    transition.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
 }
 
 /** Asks for the state, and again until something is heard. */
-export function repeatStatus(turn: Turn, job: Job): void {
-  askStatus(turn, job)
-  turn.scheduleRepeat(job.job)
+export function repeatStatus(transition: Transition, job: Job): void {
+  askStatus(transition, job)
+  transition.scheduleRepeat(job.job)
 }
 
 /** The lead answered that nothing of the attempt runs or will run. */
-export function attemptOver(turn: Turn, job: Job, outcome: Outcome): void {
+export function attemptOver(transition: Transition, job: Job, outcome: Outcome): void {
   const hard = outcome.peer !== '' && isHardFailure(outcome.cause) ? [outcome.peer] : []
   const isPair = pairOf(job, job.attempt, outcome) !== undefined
   const soft = outcome.peer !== '' && hard.length === 0 && !isPair ? [outcome.peer] : []
   if (job.state === JobState.committing || job.state === JobState.forming) {
-    return failAttempt(turn, job.job, { outcome, soft, hard, counted: true, settled: true })
+    return failAttempt(transition, job.job, { outcome, soft, hard, counted: true, settled: true })
   }
   // The failure was already counted when the attempt was abandoned.
   if (job.state === JobState.withdrawing)
-    retryAttempt(turn, job.job, { failure: job.lastFailure, counted: false, funnel: job.funnel })
+    retryAttempt(transition, job.job, { failure: job.lastFailure, counted: false, funnel: job.funnel })
 }
 
 /** Releases all members and ends a job whose packages, image or data cannot work on any provider. */
-export function endUnrunnable(turn: Turn, job: Job, outcome: Outcome): void {
-  release(turn, job, participants(job), job.stopAsked ? EndCause.stopped : EndCause.released)
-  endJob(turn, job.job, job.stopAsked ? outcomeOf(EndCause.stopped, 'stopped before it started') : outcome)
+export function endUnrunnable(transition: Transition, job: Job, outcome: Outcome): void {
+  release(transition, job, participants(job), job.stopAsked ? EndCause.stopped : EndCause.released)
+  endJob(transition, job.job, job.stopAsked ? outcomeOf(EndCause.stopped, 'stopped before it started') : outcome)
 }
 
-function takeResult(turn: Turn, job: Job, result: Result, judged: Judged = {}): void {
+function takeResult(transition: Transition, job: Job, result: Result, judged: Judged = {}): void {
   if (nextJobState(job.state, 'result') === undefined) return
   const { scalars: _, ...kept } = { ...result, ...restrictToMembers(job, result) }
-  takeLastReport(turn, job, result)
-  takeScalarSummary(turn, job, result)
-  takeResultSync(turn, job, result)
-  if (job.finish === undefined) turn.emit(job, 'job:finishing', outcomeFields(withUnpaidReason(job, result.outcome)))
-  turn.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: kept, ...judged })
-  fetchResult(turn, turn.job(job.job))
+  takeLastReport(transition, job, result)
+  takeScalarSummary(transition, job, result)
+  takeResultSync(transition, job, result)
+  if (job.finish === undefined)
+    transition.emit(job, 'job:finishing', outcomeFields(withUnpaidReason(job, result.outcome)))
+  transition.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: kept, ...judged })
+  fetchResult(transition, transition.job(job.job))
 }
 
 /** One output of each member, and only members as holders. Nothing else that a Result names is fetched to this disk. */
@@ -285,11 +293,11 @@ function restrictToMembers(job: Job, { outputs, holders }: Result): Pick<Result,
  * Any member can claim to hold a copy. So its Result only counts while the lead is silent, and never against a cause
  * that the lead gave before. A lack of memory is an exception, because the lead finds it out later.
  */
-function trustsCopy(turn: Turn, job: Job, gang: Gang, { cause }: Outcome): boolean {
+function trustsCopy(transition: Transition, job: Job, gang: Gang, { cause }: Outcome): boolean {
   const known = job.finish?.cause
   if (known !== undefined && known !== EndCause.driverLost && known !== cause && cause !== EndCause.outOfMemory)
     return false
-  const silentMs = turn.at.monoMs - (turn.live(job.job).heard[gang.driver] ?? 0)
+  const silentMs = transition.at.monoMs - (transition.live(job.job).heard[gang.driver] ?? 0)
   return job.state === JobState.salvaging || silentMs > LOST_MS
 }
 
@@ -310,6 +318,6 @@ function salvagedOutputs(job: Job, gang: Gang): Output[] {
   })
 }
 
-function acknowledge(turn: Turn, job: JobId, attempt: number, peers: PeerId[]): void {
-  for (const peer of peers) turn.send(peer, { type: 'resultAck', job, attempt })
+function acknowledge(transition: Transition, job: JobId, attempt: number, peers: PeerId[]): void {
+  for (const peer of peers) transition.send(peer, { type: 'resultAck', job, attempt })
 }

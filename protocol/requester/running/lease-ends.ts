@@ -8,48 +8,48 @@ import { JobState } from '../job-states.ts'
 import { isFinalFault, isHardFailure } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { acknowledgeEnd, emitReceipt, journalEnd, sendAck, noteStart } from './receipts.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 /**
  * A lease has ended. This is journalled once. The acknowledgement has this peer's signature under the receipt, or the
  * reason why it does not sign (README section 10).
  */
-export function onLeaseEnd(turn: Turn, message: Signed<LeaseEnd>): void {
+export function onLeaseEnd(transition: Transition, message: Signed<LeaseEnd>): void {
   const { body: end, from } = message
-  const job = turn.state.jobs[end.job]
+  const job = transition.state.jobs[end.job]
   const gang = job?.gangs[end.attempt]
   const member = gang?.members.find((one) => one.peer === from && one.epoch === end.epoch)
   if (job === undefined || gang === undefined || member === undefined) {
-    sendAck(turn, from, end, undefined, end.receipt === undefined ? '' : 'this requester has no such lease')
-    onLeadAnswer(turn, message)
+    sendAck(transition, from, end, undefined, end.receipt === undefined ? '' : 'this requester has no such lease')
+    onLeadAnswer(transition, message)
     return
   }
   const before = job.ends[endKey(end.attempt, from)]
-  if (before !== undefined) return acknowledgeEnd(turn, job, before)
-  const ended = journalEnd(turn, job, gang, member, end)
-  turn.emit(job, 'job:lease-ended', {
+  if (before !== undefined) return acknowledgeEnd(transition, job, before)
+  const ended = journalEnd(transition, job, gang, member, end)
+  transition.emit(job, 'job:lease-ended', {
     attempt: end.attempt,
     peer: from,
     epoch: end.epoch,
     cause: end.cause,
     detail: end.detail
   })
-  emitReceipt(turn, job, ended)
-  acknowledgeEnd(turn, job, ended)
+  emitReceipt(transition, job, ended)
+  acknowledgeEnd(transition, job, ended)
   // A lead that has resigned sends neither Started nor Finish any more.
-  if (gang.commit !== undefined && from === gang.driver && ended.pending) noteStart(turn, job, gang)
-  if (job.attempt === end.attempt) applyLeaseEnd(turn, turn.job(job.job), gang, message)
+  if (gang.commit !== undefined && from === gang.driver && ended.pending) noteStart(transition, job, gang)
+  if (job.attempt === end.attempt) applyLeaseEnd(transition, transition.job(job.job), gang, message)
 }
 
 /** The lead has answered a Release of this attempt in any way, so nothing of it starts any more. */
-export function onLeadAnswer(turn: Turn, { from, body }: Signed<OfAttempt>): void {
-  const job = turn.state.jobs[body.job]
+export function onLeadAnswer(transition: Transition, { from, body }: Signed<OfAttempt>): void {
+  const job = transition.state.jobs[body.job]
   if (job?.state !== JobState.withdrawing || body.attempt !== job.attempt || gangOf(job)?.driver !== from) return
-  attemptOver(turn, job, outcomeOf(EndCause.released, ''))
+  attemptOver(transition, job, outcomeOf(EndCause.released, ''))
 }
 
 /** What the end of a lease means for its job. */
-function applyLeaseEnd(turn: Turn, job: Job, gang: Gang, message: Signed<LeaseEnd>): void {
+function applyLeaseEnd(transition: Transition, job: Job, gang: Gang, message: Signed<LeaseEnd>): void {
   const { body: end, from } = message
   const isDriver = from === gang.driver
   switch (job.state) {
@@ -59,14 +59,14 @@ function applyLeaseEnd(turn: Turn, job: Job, gang: Gang, message: Signed<LeaseEn
       const outcome = { ...outcomeOf(end.cause, end.detail, from), ...(pair === undefined ? {} : { apart: end.apart }) }
       const hard = isHardFailure(end.cause) ? [from] : []
       const soft = pair === undefined ? [from] : []
-      turn.emit(job, 'job:member-failed', outcomeFields(outcome))
-      if (isFinalFault(end.cause, job.spec)) return endUnrunnable(turn, job, outcome)
-      return failAttempt(turn, job.job, { outcome, soft, hard, counted: true, settled: isDriver })
+      transition.emit(job, 'job:member-failed', outcomeFields(outcome))
+      if (isFinalFault(end.cause, job.spec)) return endUnrunnable(transition, job, outcome)
+      return failAttempt(transition, job.job, { outcome, soft, hard, counted: true, settled: isDriver })
     }
     case JobState.withdrawing:
-      return onLeadAnswer(turn, message)
+      return onLeadAnswer(transition, message)
     case JobState.salvaging:
-      return salvageWhenDone(turn, job.job)
+      return salvageWhenDone(transition, job.job)
     default:
       return undefined
   }

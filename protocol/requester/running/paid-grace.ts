@@ -3,26 +3,26 @@ import { costMicro } from '../../payment/money.ts'
 import { endKey } from '../job.ts'
 import { accountOf, hasPaidGrace, type PaidLease, reservedUnitMs } from '../payment/accounts.ts'
 import { pay } from '../payment/vouchers.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { ownMs, sinceCommitMs, steadyWallMs } from './receipts.ts'
 
 /**
  * Signs in any state of the job, since a member that is leaving already counts as lost. The money comes out of the
  * lease's reserve, so it is there even if a limit has stopped the job.
  */
-export function renewGrace(turn: Turn, lease: PaidLease, askedUnitMs: number): void {
+export function renewGrace(transition: Transition, lease: PaidLease, askedUnitMs: number): void {
   const { job, gang, member } = lease
   const { peer, epoch } = member
   if (!hasPaidGrace(lease) || gang.startedAt === undefined || endKey(gang.attempt, peer) in job.ends) return
-  const passedMs = ownMs(member, sinceCommitMs(gang, steadyWallMs(turn, job, gang)))
+  const passedMs = ownMs(member, sinceCommitMs(gang, steadyWallMs(transition, job, gang)))
   if (askedUnitMs > member.units.length * passedMs) return
   const signedUnitMs = gang.unitMs[peer] ?? 0
   const unitMs = Math.max(signedUnitMs, Math.min(askedUnitMs, signedUnitMs + reservedUnitMs(lease)))
   const isRepeat = unitMs === signedUnitMs && gang.unitMsBeforeGrace?.[peer] !== undefined
   const renewal = { job: job.job, attempt: gang.attempt, number: gang.renewNumber + (isRepeat ? 0 : 1) }
   if (!isRepeat) {
-    if (pay(turn, lease, costMicro(member.priceMicroPerGpuHour, unitMs)) === undefined) return
-    turn.record({
+    if (pay(transition, lease, costMicro(member.priceMicroPerGpuHour, unitMs)) === undefined) return
+    transition.record({
       type: 'requester/renewed',
       ...renewal,
       elapsedMs: gang.elapsedMs,
@@ -30,6 +30,6 @@ export function renewGrace(turn: Turn, lease: PaidLease, askedUnitMs: number): v
       unitMsBeforeGrace: { [peer]: signedUnitMs, ...gang.unitMsBeforeGrace }
     })
   }
-  const { voucher } = accountOf(turn.state, member.channel) ?? {}
-  turn.send(peer, { type: 'leaseRenew', ...renewal, epoch, unitMs, ...(voucher && { voucher }) })
+  const { voucher } = accountOf(transition.state, member.channel) ?? {}
+  transition.send(peer, { type: 'leaseRenew', ...renewal, epoch, unitMs, ...(voucher && { voucher }) })
 }

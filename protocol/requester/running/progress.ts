@@ -4,7 +4,7 @@ import { gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { notePace } from '../pace.ts'
 import { nameSlowMember } from './slow-member.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
 /** States in which the program may run or may just have ended. */
@@ -21,9 +21,9 @@ export const PROGRESS_STATES: ReadonlySet<JobState> = new Set([
  * Stores the newest report from any member of the current attempt. Reports are unverified, so their influence on speed
  * estimates is capped (`market/speeds.ts`).
  */
-export function onProgress(turn: Turn, message: Signed<Progress>): void {
+export function onProgress(transition: Transition, message: Signed<Progress>): void {
   const { body, from: peer } = message
-  const job = turn.state.jobs[body.job]
+  const job = transition.state.jobs[body.job]
   const member = memberOf(job?.gangs[body.attempt], peer)
   if (
     job === undefined ||
@@ -33,40 +33,40 @@ export function onProgress(turn: Turn, message: Signed<Progress>): void {
     !PROGRESS_STATES.has(job.state)
   )
     return
-  const last = turn.state.progress[job.job]
+  const last = transition.state.progress[job.job]
   if (last?.attempt === body.attempt && last.peer === peer && last.number >= body.number) return
-  recordProgress(turn, job, peer, body)
+  recordProgress(transition, job, peer, body)
   if (job.state !== JobState.running) return
-  notePace(turn, job, peer, body)
-  nameSlowMember(turn, job)
+  notePace(transition, job, peer, body)
+  nameSlowMember(transition, job)
 }
 
 /**
  * Records the lead's final report from the Result, which this peer may have missed while offline. Does nothing if the
  * attempt's stored report is at least as new, or is from another member.
  */
-export function takeLastReport(turn: Turn, job: Job, { attempt, lastReport }: Result): void {
+export function takeLastReport(transition: Transition, job: Job, { attempt, lastReport }: Result): void {
   const driver = gangOf(job)?.driver
-  const last = turn.state.progress[job.job]
+  const last = transition.state.progress[job.job]
   if (driver === undefined || lastReport === undefined) return
   if (last?.attempt === attempt && (last.peer !== driver || last.number >= lastReport.number)) return
-  recordProgress(turn, job, driver, lastReport, true)
+  recordProgress(transition, job, driver, lastReport, true)
 }
 
 /** @param isLate whether delivery may have been delayed, which makes the arrival time useless for measuring speed */
 function recordProgress(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   peer: PeerId,
   { number, metrics, step }: ProgramReport,
   isLate = false
 ): void {
-  const at = turn.at.wallMs
-  const last = turn.state.progress[job.job]
+  const at = transition.at.wallMs
+  const last = transition.state.progress[job.job]
   const before = last?.attempt === job.attempt && last.peer === peer ? last.timed : undefined
   const latest = { step, at }
   const timed = isLate ? before : { first: before?.first ?? latest, latest }
   const progress = { attempt: job.attempt, peer, number, metrics, step, at, ...(timed && { timed }) }
-  turn.record({ type: 'requester/progressed', volatile: true, job: job.job, progress })
-  turn.emit(job, 'job:progress', { peer, number, step, metrics })
+  transition.record({ type: 'requester/progressed', volatile: true, job: job.job, progress })
+  transition.emit(job, 'job:progress', { peer, number, step, metrics })
 }

@@ -7,7 +7,7 @@ import { provenSpeed } from '../../reputation/proven-speed.ts'
 import { provedUnitMs } from '../../reputation/receipts.ts'
 import { elapsedMs } from '../phases.ts'
 import { seenRun, speedNoteFor } from './seen-run.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import type { Voucher } from '../../messages/payment.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro, isSamePayment } from '../../payment/money.ts'
@@ -23,29 +23,37 @@ const MAX_DRIFT = 1.0005
  * Journals the end of a lease, and countersigns or disputes its receipt. The receipt stays pending until this peer
  * knows that the attempt started.
  */
-export function journalEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {
-  const ended = assessEnd(turn, job, gang, member, end)
+export function journalEnd(
+  transition: Transition,
+  job: Job,
+  gang: Gang,
+  member: GangMember,
+  end: LeaseEnd
+): EndedLease {
+  const ended = assessEnd(transition, job, gang, member, end)
   const receipt = ended.signature?.body.receipt.body
-  const unitMs = receipt && (turn.context.onlyProved ? provedUnitMs(receipt) : receipt.unitMs)
+  const unitMs = receipt && (transition.context.onlyProved ? provedUnitMs(receipt) : receipt.unitMs)
   const worth =
-    unitMs === undefined || isPaid(member) ? {} : { worthMs: Math.round(unitMs * speedOfMember(turn, job, member)) }
-  turn.record({
+    unitMs === undefined || isPaid(member)
+      ? {}
+      : { worthMs: Math.round(unitMs * speedOfMember(transition, job, member)) }
+  transition.record({
     type: 'requester/leaseEnded',
     job: job.job,
     attempt: gang.attempt,
     ended,
     ...worth,
-    ...introducedBy(turn, member)
+    ...introducedBy(transition, member)
   })
   return ended
 }
 
-function introducedBy({ context }: Turn, { peer, introduced }: GangMember): { introduced?: Introduced } {
+function introducedBy({ context }: Transition, { peer, introduced }: GangMember): { introduced?: Introduced } {
   return introduced === undefined ? {} : { introduced: { ...introduced, to: context.self, at: peer } }
 }
 
 /** The member's speed relative to the reference GPU, for the reputation ledger. */
-function speedOfMember({ state }: Turn, job: Job, { peer, speed = 1 }: GangMember): number {
+function speedOfMember({ state }: Transition, job: Job, { peer, speed = 1 }: GangMember): number {
   const gpu = job.plan.find((row) => row.peer === peer)?.model ?? ''
   const run = seenRun(job, state.progress[job.job])
   const runs = run === undefined ? state.pastRuns : [...state.pastRuns, run]
@@ -53,15 +61,16 @@ function speedOfMember({ state }: Turn, job: Job, { peer, speed = 1 }: GangMembe
 }
 
 /** Acknowledges a LeaseEnd. While its receipt is pending, asks the lead whether the attempt started instead. */
-export function acknowledgeEnd(turn: Turn, job: Job, ended: EndedLease): void {
+export function acknowledgeEnd(transition: Transition, job: Job, ended: EndedLease): void {
   const { end, peer, signature, dispute } = ended
-  if (ended.pending) return turn.send(leadOf(job, ended), { type: 'statusAsk', job: job.job, attempt: ended.attempt })
-  const account = accountOf(turn.state, memberOf(job.gangs[ended.attempt], peer)?.channel)
-  sendAck(turn, peer, end, signature, dispute, account?.voucher)
+  if (ended.pending)
+    return transition.send(leadOf(job, ended), { type: 'statusAsk', job: job.job, attempt: ended.attempt })
+  const account = accountOf(transition.state, memberOf(job.gangs[ended.attempt], peer)?.channel)
+  sendAck(transition, peer, end, signature, dispute, account?.voucher)
 }
 
 export function sendAck(
-  turn: Turn,
+  transition: Transition,
   to: PeerId,
   end: LeaseEnd,
   signature: LeaseEndAck['signature'],
@@ -69,11 +78,15 @@ export function sendAck(
   voucher?: Voucher
 ): void {
   const { job, attempt, epoch } = end
-  turn.send(to, { type: 'leaseEndAck', job, attempt, epoch, signature, dispute, ...(voucher && { voucher }) })
+  transition.send(to, { type: 'leaseEndAck', job, attempt, epoch, signature, dispute, ...(voucher && { voucher }) })
 }
 
 /** Logs the decision about a receipt. */
-export function emitReceipt(turn: Turn, job: Job, { end, peer, attempt, pending, dispute }: EndedLease): void {
+export function emitReceipt(
+  transition: Transition,
+  job: Job,
+  { end, peer, attempt, pending, dispute }: EndedLease
+): void {
   if (end.receipt === undefined || pending) return
   const { unitMs, amountMicro, payment } = end.receipt.body
   const fields = {
@@ -84,26 +97,26 @@ export function emitReceipt(turn: Turn, job: Job, { end, peer, attempt, pending,
     amountMicro,
     ...(payment && { currency: payment.currency })
   }
-  if (dispute === '') turn.emit(job, 'receipt:countersigned', fields)
-  else turn.emit(job, 'receipt:disputed', { ...fields, reason: dispute })
+  if (dispute === '') transition.emit(job, 'receipt:countersigned', fields)
+  else transition.emit(job, 'receipt:disputed', { ...fields, reason: dispute })
 }
 
 /** An attempt had started although its Started never arrived, or only after it was given up. Its usage must be paid. */
-export function noteStart(turn: Turn, job: Job, gang: Gang): void {
+export function noteStart(transition: Transition, job: Job, gang: Gang): void {
   if (gang.startedAt !== undefined) return
-  turn.record({ type: 'requester/startSeen', job: job.job, attempt: gang.attempt, at: turn.at.wallMs })
-  signPending(turn, job, gang.attempt)
+  transition.record({ type: 'requester/startSeen', job: job.job, attempt: gang.attempt, at: transition.at.wallMs })
+  signPending(transition, job, gang.attempt)
 }
 
 /** Countersigns the receipts that were pending until the start was confirmed, or until the wallet could pay. */
-export function signPending(turn: Turn, job: Job, attempt: number): void {
-  const gang = turn.job(job.job).gangs[attempt]
+export function signPending(transition: Transition, job: Job, attempt: number): void {
+  const gang = transition.job(job.job).gangs[attempt]
   for (const member of gang?.members ?? []) {
-    const before = turn.job(job.job).ends[endKey(attempt, member.peer)]
+    const before = transition.job(job.job).ends[endKey(attempt, member.peer)]
     if (gang === undefined || before?.pending !== true) continue
-    const ended = journalEnd(turn, job, gang, member, before.end)
-    emitReceipt(turn, job, ended)
-    acknowledgeEnd(turn, job, ended)
+    const ended = journalEnd(transition, job, gang, member, before.end)
+    emitReceipt(transition, job, ended)
+    acknowledgeEnd(transition, job, ended)
   }
 }
 
@@ -190,24 +203,27 @@ export function ownMs({ addedMs = 0 }: GangMember, gangMs: number): number {
 }
 
 /** The wall clock, corrected for backward jumps since the attempt started. */
-export function steadyWallMs(turn: Turn, job: Job, { attempt, startedAt }: Gang): number {
-  const { monoMs, wallMs } = turn.at
-  const isCounted = attempt === job.attempt && startedAt !== undefined && turn.live(job.job).clockMonoMs > 0
-  return isCounted ? Math.max(wallMs, startedAt + elapsedMs(turn.state, job.job, monoMs)) : wallMs
+export function steadyWallMs(transition: Transition, job: Job, { attempt, startedAt }: Gang): number {
+  const { monoMs, wallMs } = transition.at
+  const isCounted = attempt === job.attempt && startedAt !== undefined && transition.live(job.job).clockMonoMs > 0
+  return isCounted ? Math.max(wallMs, startedAt + elapsedMs(transition.state, job.job, monoMs)) : wallMs
 }
 
-function assessEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {
-  const { self } = turn.context
+function assessEnd(transition: Transition, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {
+  const { self } = transition.context
   const row = { attempt: end.attempt, peer: member.peer, end, signature: undefined, dispute: '', pending: false }
   if (end.receipt === undefined) return row
-  const dispute = receiptFault(job, gang, member, end.receipt, self, steadyWallMs(turn, job, gang))
+  const dispute = receiptFault(job, gang, member, end.receipt, self, steadyWallMs(transition, job, gang))
   if (dispute !== '') return { ...row, dispute }
   if (gang.startedAt === undefined) return { ...row, pending: true }
-  if (isPaid(member) && pay(turn, { job, gang, member }, end.receipt.body.amountMicro, end.receipt.body) === undefined)
+  if (
+    isPaid(member) &&
+    pay(transition, { job, gang, member }, end.receipt.body.amountMicro, end.receipt.body) === undefined
+  )
     return { ...row, pending: true }
-  const speed = speedNoteFor(turn, job, member.peer)
+  const speed = speedNoteFor(transition, job, member.peer)
   const body: ReceiptSignature = { type: 'receiptSignature', receipt: end.receipt, ...speed }
-  const { wallMs } = turn.at
+  const { wallMs } = transition.at
   const signature = { from: self, issuedAt: wallMs, expiresAt: wallMs + MESSAGE_TTL_MS, body }
   return { ...row, signature }
 }

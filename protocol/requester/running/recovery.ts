@@ -7,7 +7,7 @@ import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
 import { GIVEN_UP, isReplaced, lostPeers, restartsOf } from '../losses.ts'
 import type { Judged } from '../records.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
 /** The initial backoff exponent for restarts: 250 ms × 2² = at most 1 s. */
@@ -26,7 +26,7 @@ const PROGRAM_ENDS: ReadonlySet<EndCause> = new Set([
  * The lead reports that the attempt ended because of a loss. The other members end, and then the next attempt begins.
  */
 export function loseAttempt(
-  turn: Turn,
+  transition: Transition,
   given: Job,
   outcome: Outcome,
   judged: Judged,
@@ -35,54 +35,54 @@ export function loseAttempt(
   const { job: id, attempt } = given
   const forming = nextJobState(given.state, 'lose') === undefined
   if (forming && nextJobState(given.state, 'finish') === undefined) return
-  if (forming) turn.record({ type: 'requester/finished', job: id, attempt, outcome })
-  turn.record({
+  if (forming) transition.record({ type: 'requester/finished', job: id, attempt, outcome })
+  transition.record({
     type: 'requester/lost',
     job: id,
     attempt,
     outcome,
     again: true,
-    at: turn.at.wallMs,
+    at: transition.at.wallMs,
     ...replaced,
     ...judged
   })
-  turn.emit(turn.job(id), 'job:attempt-lost', outcomeFields(outcome))
-  turn.scheduleRepeat(id)
-  restartWhenEnded(turn, turn.job(id))
+  transition.emit(transition.job(id), 'job:attempt-lost', outcomeFields(outcome))
+  transition.scheduleRepeat(id)
+  restartWhenEnded(transition, transition.job(id))
 }
 
 /**
  * Starts the next attempt once all remaining members have ended their leases and can be leased again. If the lead went
  * silent, its program may already have finished, so members that may know this are waited for.
  */
-export function restartWhenEnded(turn: Turn, job: Job, timeIsOver = false): void {
+export function restartWhenEnded(transition: Transition, job: Job, timeIsOver = false): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.salvaging || job.again !== true) return
-  const waits = isAwaited(turn, job, gang) || mayHaveEnded(job, gang)
+  const waits = isAwaited(transition, job, gang) || mayHaveEnded(job, gang)
   if (waits && !timeIsOver) return
   const excluded = { ...job.excluded }
   for (const peer of lostPeers(gang)) {
     const before = excluded[peer] ?? { failures: 0, hard: false }
     excluded[peer] = { ...before, failures: before.failures + 1 }
   }
-  const waitMs = backoffMs(restartsOf(job) + FIRST_BACKOFF, turn.at.rng)
+  const waitMs = backoffMs(restartsOf(job) + FIRST_BACKOFF, transition.at.rng)
   const { finish: failure, funnel } = job
-  retryAttempt(turn, job.job, { failure, counted: false, restart: true, waitMs, funnel, excluded })
+  retryAttempt(transition, job.job, { failure, counted: false, restart: true, waitMs, funnel, excluded })
 }
 
 /**
  * Whether a recently heard member has yet to end its lease. This includes a lead that is leaving or being replaced: it
  * already counts as lost, but the next attempt needs the checkpoint that it saves in its grace period.
  */
-function isAwaited(turn: Turn, job: Job, gang: Gang): boolean {
-  const { heard } = turn.live(job.job)
+function isAwaited(transition: Transition, job: Job, gang: Gang): boolean {
+  const { heard } = transition.live(job.job)
   const isSaving = (peer: PeerId): boolean =>
     peer === gang.driver &&
-    (turn.context.ignoresLeavingLead ? isReplaced(gang, peer) : !gang.lost?.[peer]?.detail.startsWith(GIVEN_UP))
+    (transition.context.ignoresLeavingLead ? isReplaced(gang, peer) : !gang.lost?.[peer]?.detail.startsWith(GIVEN_UP))
   const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
   return gang.members.some(({ peer }) => {
     if (lost.includes(peer) || job.ends[endKey(gang.attempt, peer)] !== undefined) return false
-    return turn.at.monoMs - (heard[peer] ?? 0) <= LOST_MS
+    return transition.at.monoMs - (heard[peer] ?? 0) <= LOST_MS
   })
 }
 
@@ -110,19 +110,19 @@ function mayHaveEnded(job: Job, gang: Gang): boolean {
 }
 
 /** Handles the lead's list of lost members, and echoes it as an acknowledgement. */
-export function onMembers(turn: Turn, message: Signed<Members>): void {
+export function onMembers(transition: Transition, message: Signed<Members>): void {
   const { body, from } = message
-  const job = turn.state.jobs[body.job]
+  const job = transition.state.jobs[body.job]
   const gang = job?.gangs[body.attempt]
   if (job === undefined || gang?.driver !== from) return
-  if (from !== turn.context.self) turn.send(from, body)
+  if (from !== transition.context.self) transition.send(from, body)
   if (job.attempt !== body.attempt || job.state === JobState.ended) return
-  recordLosses(turn, job, gang, body.lost)
+  recordLosses(transition, job, gang, body.lost)
 }
 
 /** Marks newly lost members. The attempt continues. */
 export function recordLosses(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   gang: Gang,
   losses: Loss[],
@@ -130,26 +130,26 @@ export function recordLosses(
 ): void {
   const lost = losses.filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
   if (lost.length === 0) return
-  turn.record({
+  transition.record({
     type: 'requester/membersLost',
     job: job.job,
     attempt: gang.attempt,
     lost,
-    at: turn.at.wallMs,
+    at: transition.at.wallMs,
     ...replaced
   })
   const nodes = gang.members.filter(isOriginal).length
-  const now = turn.job(job.job).gangs[gang.attempt] ?? gang
+  const now = transition.job(job.job).gangs[gang.attempt] ?? gang
   const left = gang.members.length - lostPeers(now).length
   for (const { peer, cause, detail } of lost) {
     const name = memberOf(gang, peer)?.name
-    turn.emit(job, 'job:member-lost', { attempt: gang.attempt, peer, name, cause, detail, left, nodes })
+    transition.emit(job, 'job:member-lost', { attempt: gang.attempt, peer, name, cause, detail, left, nodes })
   }
 }
 
 /** Sends Release to a member that was declared lost. It then bills only its signed usage. */
-export function releaseIfLost(turn: Turn, job: Job, gang: Gang, peer: PeerId): boolean {
+export function releaseIfLost(transition: Transition, job: Job, gang: Gang, peer: PeerId): boolean {
   if (gang.lost?.[peer] === undefined) return false
-  release(turn, job, [peer], EndCause.released)
+  release(transition, job, [peer], EndCause.released)
   return true
 }

@@ -13,7 +13,7 @@ import { REPLACED } from '../losses.ts'
 import { elapsedMs } from '../phases.ts'
 import { awardOf, grantFault } from '../placing/award.ts'
 import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { amend, type Amendable, amendable, canReplaceInPlace, presentMembers } from './amendment.ts'
 import { stragglerToReplace } from './slow-member.ts'
 import { unprovenLast } from '../../payment/trust.ts'
@@ -26,37 +26,38 @@ export const MAX_FAILED_RECRUITS = 5
 const MAX_MEMBERS = 256
 
 /** Takes the next step of the search. Called every few seconds. */
-export function recruit(turn: Turn, job: Job): void {
-  const gang = amendable(turn, job)
-  if (gang === undefined || waitForJoin(turn, job, gang)) return
-  const { monoMs } = turn.at
-  const { askedMonoMs = -Infinity, bids = [], awarded } = turn.live(job.job).search ?? {}
-  if (awarded !== undefined && monoMs - awarded.monoMs < AWARD_MS) return sendAward(turn, job, gang, awarded.bid.peer)
-  if (hasGivenUp(gang) || vacancy(turn, job, gang) === undefined) return
-  if (monoMs - askedMonoMs >= BID_VALID_MS) return search(turn, job, gang)
-  requestBenchmarks(turn, job, bids)
+export function recruit(transition: Transition, job: Job): void {
+  const gang = amendable(transition, job)
+  if (gang === undefined || waitForJoin(transition, job, gang)) return
+  const { monoMs } = transition.at
+  const { askedMonoMs = -Infinity, bids = [], awarded } = transition.live(job.job).search ?? {}
+  if (awarded !== undefined && monoMs - awarded.monoMs < AWARD_MS)
+    return sendAward(transition, job, gang, awarded.bid.peer)
+  if (hasGivenUp(gang) || vacancy(transition, job, gang) === undefined) return
+  if (monoMs - askedMonoMs >= BID_VALID_MS) return search(transition, job, gang)
+  requestBenchmarks(transition, job, bids)
   const usable = bids
-    .filter(({ peer, bid }) => paymentMismatch(turn, job, peer, bid) === undefined)
-    .filter((bid) => mayJoin(turn, job, gang, bid.peer) && vacancy(turn, job, gang, bid) !== undefined)
+    .filter(({ peer, bid }) => paymentMismatch(transition, job, peer, bid) === undefined)
+    .filter((bid) => mayJoin(transition, job, gang, bid.peer) && vacancy(transition, job, gang, bid) !== undefined)
   const ranked = unprovenLast(
-    turn.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(turn, job, usable)),
-    turn.state.trust?.proven
+    transition.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(transition, job, usable)),
+    transition.state.trust?.proven
   )
   const [[bid, ...others], [planned]] = [ranked, planRows(ranked, 1, job.spec.needs)]
   if (bid === undefined || planned === undefined) return
-  const row = { ...planned, ...classify(turn.state.contacts, bid.peer) }
-  turn.record({ type: 'requester/recruited', job: job.job, attempt: job.attempt, row })
-  turn.updateLive(job.job, { search: { askedMonoMs, bids: others, awarded: { bid, monoMs } } })
-  sendAward(turn, turn.job(job.job), gang, bid.peer)
+  const row = { ...planned, ...classify(transition.state.contacts, bid.peer) }
+  transition.record({ type: 'requester/recruited', job: job.job, attempt: job.attempt, row })
+  transition.updateLive(job.job, { search: { askedMonoMs, bids: others, awarded: { bid, monoMs } } })
+  sendAward(transition, transition.job(job.job), gang, bid.peer)
 }
 
 /** Whether a replacement is still joining. One that takes too long is declared lost. */
-function waitForJoin(turn: Turn, job: Job, gang: Amendable): boolean {
+function waitForJoin(transition: Transition, job: Job, gang: Amendable): boolean {
   const joining = presentMembers(job, gang).find((member) => !isOriginal(member) && member.hasJoined !== true)
   if (joining === undefined) return false
   const { peer, addedMs = 0 } = joining
-  if (elapsedMs(turn.state, job.job, turn.at.monoMs) - addedMs > longestStartMs(job.spec))
-    amend(turn, job, gang, {
+  if (elapsedMs(transition.state, job.job, transition.at.monoMs) - addedMs > longestStartMs(job.spec))
+    amend(transition, job, gang, {
       loss: { peer, cause: EndCause.notStarted, detail: 'it did not join the training in time' }
     })
   return true
@@ -69,7 +70,7 @@ export function hasGivenUp({ recruits = [], members }: Pick<Amendable, 'recruits
 
 /** The rank that a newcomer would take, and the member that would have to leave for it. */
 function vacancy(
-  turn: Turn,
+  transition: Transition,
   job: Job,
   gang: Amendable,
   newcomer?: ReceivedBid
@@ -78,7 +79,7 @@ function vacancy(
   const rank = peers.findIndex((peer) => gang.lost?.[peer] !== undefined)
   if (rank >= 0) return { rank }
   const asked = peers.find((peer) => peer === gang.replacing?.peer)
-  const peer = asked ?? stragglerToReplace(turn, job, gang, newcomer)
+  const peer = asked ?? stragglerToReplace(transition, job, gang, newcomer)
   if (peer === undefined || !canReplaceInPlace(job, peer)) return undefined
   const detail = asked === undefined ? 'it held up the others' : REPLACED
   return { rank: peers.indexOf(peer), loss: { peer, cause: EndCause.providerLost, detail } }
@@ -90,13 +91,13 @@ function pinned(job: Job, { commit }: Amendable): Job {
   return { ...job, spec: { ...job.spec, needs: { ...job.spec.needs, python } } }
 }
 
-function search(turn: Turn, job: Job, gang: Amendable): void {
-  turn.updateLive(job.job, { search: { askedMonoMs: turn.at.monoMs, bids: [] } })
-  const audience = turn.audience(job)
-  ask(turn, job, gang, audience ?? job.plan.map(({ peer }) => peer))
+function search(transition: Transition, job: Job, gang: Amendable): void {
+  transition.updateLive(job.job, { search: { askedMonoMs: transition.at.monoMs, bids: [] } })
+  const audience = transition.audience(job)
+  ask(transition, job, gang, audience ?? job.plan.map(({ peer }) => peer))
   if (audience !== undefined) return
-  const needs = payingNeeds(turn, pinned(job, gang))
-  turn.effects.push({
+  const needs = payingNeeds(transition, pinned(job, gang))
+  transition.effects.push({
     type: 'lookup',
     job: job.job,
     attempt: job.attempt,
@@ -106,64 +107,64 @@ function search(turn: Turn, job: Job, gang: Amendable): void {
 }
 
 /** The offer names the next attempt, because providers answer one for this attempt with their old bid. */
-function ask(turn: Turn, job: Job, gang: Amendable, peers: readonly PeerId[]): void {
-  const offer = offerOf(turn, { ...pinned(job, gang), attempt: job.attempt + 1 })
-  for (const peer of peers) if (mayJoin(turn, job, gang, peer)) turn.send(peer, offer)
+function ask(transition: Transition, job: Job, gang: Amendable, peers: readonly PeerId[]): void {
+  const offer = offerOf(transition, { ...pinned(job, gang), attempt: job.attempt + 1 })
+  for (const peer of peers) if (mayJoin(transition, job, gang, peer)) transition.send(peer, offer)
 }
 
-function mayJoin(turn: Turn, job: Job, gang: Amendable, peer: PeerId): boolean {
-  return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && turn.allows(job, peer)
+function mayJoin(transition: Transition, job: Job, gang: Amendable, peer: PeerId): boolean {
+  return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && transition.allows(job, peer)
 }
 
-function searching(turn: Turn, id: string, attempt: number) {
-  const job = turn.state.jobs[id]
-  const { search } = turn.live(id)
-  const gang = search && job?.attempt === attempt ? amendable(turn, job) : undefined
+function searching(transition: Transition, id: string, attempt: number) {
+  const job = transition.state.jobs[id]
+  const { search } = transition.live(id)
+  const gang = search && job?.attempt === attempt ? amendable(transition, job) : undefined
   return job && gang && search && { job, gang, search }
 }
 
-export function onRecruitCandidates(turn: Turn, report: Extract<Report, { type: 'candidates' }>): void {
-  const found = searching(turn, report.job, report.attempt)
+export function onRecruitCandidates(transition: Transition, report: Extract<Report, { type: 'candidates' }>): void {
+  const found = searching(transition, report.job, report.attempt)
   const peers = report.peers.map(({ peer }) => peer)
-  if (found !== undefined) ask(turn, found.job, found.gang, peers)
+  if (found !== undefined) ask(transition, found.job, found.gang, peers)
 }
 
-export function onRecruitBid(turn: Turn, { from: peer, body: bid }: MessageOf<'bid'>): void {
-  const found = searching(turn, bid.job, bid.attempt - 1)
+export function onRecruitBid(transition: Transition, { from: peer, body: bid }: MessageOf<'bid'>): void {
+  const found = searching(transition, bid.job, bid.attempt - 1)
   if (found === undefined) return
   const { job, gang, search } = found
   const hasArch = gang.commit.members.some(({ grant }) => grant.body.versions.arch === bid.versions.arch)
   const present = gang.commit.members.filter((member) => gang.lost?.[member.peer] === undefined)
   if (!present.every(({ grant }) => shareCarrier(grant.body, bid))) return
   if (!hasArch || bidFault(pinned(job, gang).spec.needs, bid) !== undefined) return
-  const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: turn.at.monoMs }]
-  turn.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_ASKED) } })
+  const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: transition.at.monoMs }]
+  transition.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_ASKED) } })
 }
 
-function sendAward(turn: Turn, job: Job, gang: Amendable, peer: PeerId): void {
+function sendAward(transition: Transition, job: Job, gang: Amendable, peer: PeerId): void {
   const row = job.plan.find((each) => each.peer === peer)
   const round = job.gangs[job.attempt]?.recruits?.length ?? 0
-  if (row !== undefined) turn.send(peer, { ...awardOf(turn, pinned(job, gang), row), round })
+  if (row !== undefined) transition.send(peer, { ...awardOf(transition, pinned(job, gang), row), round })
 }
 
 /** Makes the awarded provider a member. `onGrant` releases any grant that is not taken here. */
-export function onRecruitGrant(turn: Turn, grant: MessageOf<'leaseGrant'>): void {
+export function onRecruitGrant(transition: Transition, grant: MessageOf<'leaseGrant'>): void {
   const { from: peer, body } = grant
-  const found = searching(turn, body.job, body.attempt)
+  const found = searching(transition, body.job, body.attempt)
   const bid = found?.search.awarded?.bid
-  if (found === undefined || bid?.peer !== peer || body.requester !== turn.context.self) return
+  if (found === undefined || bid?.peer !== peer || body.requester !== transition.context.self) return
   const { job, gang } = found
-  const place = vacancy(turn, job, gang, bid)
+  const place = vacancy(transition, job, gang, bid)
   if (
     place === undefined ||
-    !mayJoin(turn, job, gang, peer) ||
-    grantFault(turn, pinned(job, gang), body, peer) !== undefined
+    !mayJoin(transition, job, gang, peer) ||
+    grantFault(transition, pinned(job, gang), body, peer) !== undefined
   )
     return
   const { rank, loss } = place
   const { name } = bid.bid
-  turn.updateLive(job.job, { search: undefined })
+  transition.updateLive(job.job, { search: undefined })
   const added = { peer, index: job.nextIndex, name, addrs: body.addrs, grant, replaces: rank }
-  amend(turn, job, gang, { loss, replaced: true, added })
-  turn.emit(job, 'job:member-added', { peer, name, rank })
+  amend(transition, job, gang, { loss, replaced: true, added })
+  transition.emit(job, 'job:member-added', { peer, name, rank })
 }

@@ -7,60 +7,65 @@ import { JobState } from '../job-states.ts'
 import { REPLACED } from '../losses.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { loseAttempt } from './recovery.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { amend, amendable, canReplaceInPlace } from './amendment.ts'
 
 /**
  * Replaces this provider, restarting the program if necessary. Unless `now` is set, it waits for the next checkpoint so
  * that little work is repeated.
  */
-export function replaceMember(turn: Turn, id: JobId, peer: PeerId, now: boolean): void {
-  const job = turn.state.jobs[id]
+export function replaceMember(transition: Transition, id: JobId, peer: PeerId, now: boolean): void {
+  const job = transition.state.jobs[id]
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || job.stopAsked || memberOf(gang, peer) === undefined)
     return
-  const training = amendable(turn, job)
+  const training = amendable(transition, job)
   if (now && training !== undefined && canReplaceInPlace(job, peer))
-    return amend(turn, job, training, {
+    return amend(transition, job, training, {
       loss: { peer, cause: EndCause.providerLost, detail: REPLACED },
       replaced: true
     })
-  if (now) return replaceNow(turn, job, gang, peer)
-  const { stored } = headwayOf(turn, job)
-  turn.record({ type: 'requester/replacing', job: id, attempt: gang.attempt, replacing: { peer, stored } })
+  if (now) return replaceNow(transition, job, gang, peer)
+  const { stored } = headwayOf(transition, job)
+  transition.record({ type: 'requester/replacing', job: id, attempt: gang.attempt, replacing: { peer, stored } })
 }
 
 /** Runs a pending replacement once a heartbeat has reported a new checkpoint. */
-export function replaceIfStored(turn: Turn, job: Job, gang: Gang): void {
+export function replaceIfStored(transition: Transition, job: Job, gang: Gang): void {
   const { replacing } = gang
-  if (replacing === undefined || job.state !== JobState.running || headwayOf(turn, job).stored <= replacing.stored)
+  if (
+    replacing === undefined ||
+    job.state !== JobState.running ||
+    headwayOf(transition, job).stored <= replacing.stored
+  )
     return
   // In these cases `recruit` replaces the member without a restart.
   if (canReplaceInPlace(job, replacing.peer) || (gang.commit && gang.lost?.[replacing.peer])) return
-  replaceNow(turn, job, gang, replacing.peer)
+  replaceNow(transition, job, gang, replacing.peer)
 }
 
 /** Ends the attempt, unless the job may not restart. @param why the reason shown to the user */
-export function replaceNow(turn: Turn, job: Job, gang: Gang, peer: PeerId, why = REPLACED): void {
+export function replaceNow(transition: Transition, job: Job, gang: Gang, peer: PeerId, why = REPLACED): void {
   const outcome = outcomeOf(EndCause.providerLost, why, peer)
-  const { again, judged } = judgeLoss(turn, job, outcome)
+  const { again, judged } = judgeLoss(transition, job, outcome)
   const name = memberOf(gang, peer)?.name
-  turn.emit(job, again ? 'job:replacing' : 'job:not-replaced', {
+  transition.emit(job, again ? 'job:replacing' : 'job:not-replaced', {
     attempt: gang.attempt,
     peer,
     name,
     ...(why === REPLACED ? {} : { why })
   })
   if (!again) {
-    if (gang.replacing !== undefined) turn.record({ type: 'requester/replacing', job: job.job, attempt: gang.attempt })
+    if (gang.replacing !== undefined)
+      transition.record({ type: 'requester/replacing', job: job.job, attempt: gang.attempt })
     return
   }
   // This cause gives the program its grace period on all members, including the one being replaced.
   release(
-    turn,
+    transition,
     job,
     gang.members.map((member) => member.peer),
     EndCause.driverLost
   )
-  loseAttempt(turn, job, outcome, judged, { replaced: true })
+  loseAttempt(transition, job, outcome, judged, { replaced: true })
 }

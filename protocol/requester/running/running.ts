@@ -12,7 +12,7 @@ import { replaceIfStored } from './replace.ts'
 import { askForQuicker } from './slow-member.ts'
 import { elapsedMs } from '../phases.ts'
 import { noteStart, signPending, sinceCommitMs, ownMs } from './receipts.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { hasNewLead, presentMembers } from './amendment.ts'
 import { accountOf, isActive, isPaid, openLeases } from '../payment/accounts.ts'
 import { payRenewal } from './paying.ts'
@@ -26,114 +26,115 @@ const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, Job
 const CONFIRM_ADVANCE_MS = 1_000
 
 /** The lead reports that all members are ready and the program starts. It must show the leases of all members. */
-export function onStarted(turn: Turn, message: Signed<Started>): void {
+export function onStarted(transition: Transition, message: Signed<Started>): void {
   const { body: started, from } = message
-  const job = turn.state.jobs[started.job]
+  const job = transition.state.jobs[started.job]
   const gang = job?.gangs[started.attempt]
   if (job === undefined || gang?.driver !== from || !hasAllLeases(gang, started)) return
   const awaited =
     job.attempt === started.attempt && (job.state === JobState.committing || job.state === JobState.forming)
-  if (!awaited) noteStart(turn, job, gang)
+  if (!awaited) noteStart(transition, job, gang)
   if (job.attempt !== started.attempt) return
   const { epoch = 0 } = memberOf(gang, from) ?? {}
   const { job: id, attempt } = job
-  if (WORKING.includes(job.state)) turn.send(from, { type: 'heartbeat', job: id, attempt, epoch, count: 0 })
+  if (WORKING.includes(job.state)) transition.send(from, { type: 'heartbeat', job: id, attempt, epoch, count: 0 })
   if (!awaited) return
-  turn.record({ type: 'requester/started', job: job.job, attempt: job.attempt, at: turn.at.wallMs })
-  turn.setClock(job.job, 0)
-  turn.emit(job, 'job:started', {
+  transition.record({ type: 'requester/started', job: job.job, attempt: job.attempt, at: transition.at.wallMs })
+  transition.setClock(job.job, 0)
+  transition.emit(job, 'job:started', {
     driver: gang.driver,
     head: gang.head,
     peers: gang.members.map((member) => member.peer)
   })
   // The lead is too old or forbids attaching, so a failed program's sandbox will not be kept.
-  if (gang.terms.holdMs && !started.holdMs) turn.emit(job, 'job:not-held', { peer: gang.driver })
-  beginRunning(turn, job.job)
-  signPending(turn, job, job.attempt)
+  if (gang.terms.holdMs && !started.holdMs) transition.emit(job, 'job:not-held', { peer: gang.driver })
+  beginRunning(transition, job.job)
+  signPending(transition, job, job.attempt)
 }
 
 /** Follows the log, watches the members and renews their leases, from Started on or after a restart. */
-export function beginRunning(turn: Turn, id: JobId): void {
-  const job = turn.job(id)
+export function beginRunning(transition: Transition, id: JobId): void {
+  const job = transition.job(id)
   const gang = gangOf(job)
   if (gang === undefined) return
   const peers = gang.members.map((member) => member.peer)
-  turn.hear(id, peers, { watchedMonoMs: turn.at.monoMs })
-  if (!hasNewLead(gang)) turn.effects.push({ type: 'followLogs', job: id, attempt: job.attempt, from: gang.driver })
-  turn.timer(WATCH_EVERY_MS, id, 'watch')
-  turn.timer(gang.terms.advanceMs === undefined ? gang.terms.renewEveryMs : CONFIRM_ADVANCE_MS, id, 'renew')
-  turn.exitTimer(id)
+  transition.hear(id, peers, { watchedMonoMs: transition.at.monoMs })
+  if (!hasNewLead(gang))
+    transition.effects.push({ type: 'followLogs', job: id, attempt: job.attempt, from: gang.driver })
+  transition.timer(WATCH_EVERY_MS, id, 'watch')
+  transition.timer(gang.terms.advanceMs === undefined ? gang.terms.renewEveryMs : CONFIRM_ADVANCE_MS, id, 'renew')
+  transition.exitTimer(id)
 }
 
 /**
  * A member is alive. If it works for an attempt that is over, it gets another Release, because the first one may be
  * lost.
  */
-export function onHeartbeat(turn: Turn, message: Signed<Heartbeat>): void {
+export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>): void {
   const { body: beat, from } = message
-  if (from === turn.context.self && turn.state.jobs[beat.job] === undefined) return
-  const job = turn.state.jobs[beat.job]
+  if (from === transition.context.self && transition.state.jobs[beat.job] === undefined) return
+  const job = transition.state.jobs[beat.job]
   const member = memberOf(job?.gangs[beat.attempt], from)
   if (job === undefined || member === undefined) return
   if (job.attempt !== beat.attempt || job.state === JobState.ended || job.state === JobState.waiting) {
-    return release(turn, beat, [from], job.outcome?.cause ?? EndCause.released)
+    return release(transition, beat, [from], job.outcome?.cause ?? EndCause.released)
   }
   const gang = gangOf(job)
-  const { monoMs } = turn.at
+  const { monoMs } = transition.at
   const line = from === gang?.driver && beat.preparing
-  if (line && line !== turn.live(job.job).preparing?.line) turn.emit(job, 'job:preparing', { line })
+  if (line && line !== transition.live(job.job).preparing?.line) transition.emit(job, 'job:preparing', { line })
   // Cap the inspection at the time that the job requested, whatever the lead reports.
   const holdMs = from === gang?.driver && job.state === JobState.running ? (gang.terms.holdMs ?? 0) : 0
   const inspection = beat.held &&
-    holdMs > 0 && { outcome: beat.held.outcome, untilAt: turn.at.wallMs + Math.min(beat.held.leftMs, holdMs) }
-  if (inspection && turn.live(job.job).inspection === undefined)
-    turn.emit(job, 'job:held', { ...outcomeFields(inspection.outcome), untilAt: inspection.untilAt })
+    holdMs > 0 && { outcome: beat.held.outcome, untilAt: transition.at.wallMs + Math.min(beat.held.leftMs, holdMs) }
+  if (inspection && transition.live(job.job).inspection === undefined)
+    transition.emit(job, 'job:held', { ...outcomeFields(inspection.outcome), untilAt: inspection.untilAt })
   const stored = from === gang?.head && beat.stored ? { stored: beat.stored } : {}
-  const storedBefore = headwayOf(turn, job).stored
-  turn.hear(job.job, [from], {
+  const storedBefore = headwayOf(transition, job).stored
+  transition.hear(job.job, [from], {
     ...stored,
     ...(line && { preparing: { line, monoMs } }),
     ...(inspection && { inspection }),
     ...(beat.hearsLead === true && from !== gang?.driver ? { leadSeenMonoMs: monoMs } : {})
   })
-  noteLeaving(turn, job, message)
-  if (gang === undefined || releaseIfLost(turn, job, gang, from)) return
-  if (gang.replacing !== undefined) return replaceIfStored(turn, job, gang)
-  if (headwayOf(turn, job).stored > storedBefore) askForQuicker(turn, job, gang)
+  noteLeaving(transition, job, message)
+  if (gang === undefined || releaseIfLost(transition, job, gang, from)) return
+  if (gang.replacing !== undefined) return replaceIfStored(transition, job, gang)
+  if (headwayOf(transition, job).stored > storedBefore) askForQuicker(transition, job, gang)
 }
 
 /** Deadlines this close count as the same one, since network latency shifts each heartbeat's countdown. */
 const SAME_MOMENT_MS = 10_000
 
 /** Remembers by when the job should leave a provider. */
-function noteLeaving(turn: Turn, job: Job, { from, body: { leavingMs } }: Signed<Heartbeat>): void {
-  const { [from]: before, ...others } = turn.live(job.job).leaving
-  const { wallMs } = turn.at
+function noteLeaving(transition: Transition, job: Job, { from, body: { leavingMs } }: Signed<Heartbeat>): void {
+  const { [from]: before, ...others } = transition.live(job.job).leaving
+  const { wallMs } = transition.at
   const untilAt = leavingMs === undefined ? undefined : wallMs + leavingMs
   const isLate = leavingMs === 0 && before !== undefined && before <= wallMs
   if (before === untilAt || isLate || Math.abs((before ?? -Infinity) - (untilAt ?? Infinity)) < SAME_MOMENT_MS) return
-  if (before === undefined) turn.emit(job, 'job:unwelcome', { peer: from, untilAt })
-  turn.updateLive(job.job, { leaving: untilAt === undefined ? others : { ...others, [from]: untilAt } })
+  if (before === undefined) transition.emit(job, 'job:unwelcome', { peer: from, untilAt })
+  transition.updateLive(job.job, { leaving: untilAt === undefined ? others : { ...others, [from]: untilAt } })
 }
 
 /** Signs the total usage of every lease that has not ended and whose member is not lost. */
-export function renewLeases(turn: Turn, job: Job): void {
+export function renewLeases(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running) return
-  const elapsed = elapsedMs(turn.state, job.job, turn.at.monoMs)
+  const elapsed = elapsedMs(transition.state, job.job, transition.at.monoMs)
   const open = presentMembers(job, gang).filter(isRenewedUnasked)
   const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * ownMs(member, elapsed)]))
-  if (job.spec.maxCostMicro === undefined) sign(turn, job, gang, elapsed, unitMs)
-  else signOneByOne(turn, job.job, elapsed, unitMs)
-  turn.timer(gang.terms.renewEveryMs, job.job, 'renew')
+  if (job.spec.maxCostMicro === undefined) sign(transition, job, gang, elapsed, unitMs)
+  else signOneByOne(transition, job.job, elapsed, unitMs)
+  transition.timer(gang.terms.renewEveryMs, job.job, 'renew')
 }
 
 /** A job's cost follows from its journaled renewals, so each must be recorded before the next is checked. */
-function signOneByOne(turn: Turn, id: JobId, elapsed: number, wanted: Record<PeerId, number>): void {
+function signOneByOne(transition: Transition, id: JobId, elapsed: number, wanted: Record<PeerId, number>): void {
   for (const [peer, total] of Object.entries(wanted)) {
-    const job = turn.job(id)
+    const job = transition.job(id)
     const gang = gangOf(job)
-    if (gang !== undefined) sign(turn, job, gang, elapsed, { [peer]: total })
+    if (gang !== undefined) sign(transition, job, gang, elapsed, { [peer]: total })
   }
 }
 
@@ -143,103 +144,105 @@ function isRenewedUnasked(member: GangMember): boolean {
 }
 
 /** A member's renewal is late. Signs for what it claims, but at most for what its receipt could claim. */
-export function onRenewAsk(turn: Turn, message: Signed<RenewAsk>): void {
+export function onRenewAsk(transition: Transition, message: Signed<RenewAsk>): void {
   const { body: asked, from } = message
-  const job = turn.state.jobs[asked.job]
+  const job = transition.state.jobs[asked.job]
   const gang = job?.gangs[asked.attempt]
   const member = memberOf(gang, from)
-  if (job === undefined || gang === undefined || member?.epoch !== asked.epoch) return refuseRenewal(turn, message)
-  if (asked.inGrace === true && isPaid(member)) return renewGrace(turn, { job, gang, member }, asked.unitMs)
+  if (job === undefined || gang === undefined || member?.epoch !== asked.epoch)
+    return refuseRenewal(transition, message)
+  if (asked.inGrace === true && isPaid(member)) return renewGrace(transition, { job, gang, member }, asked.unitMs)
   if (job.attempt !== asked.attempt || !WORKING.includes(job.state)) {
     if (job.state === JobState.withdrawing || job.state === JobState.salvaging || job.state === JobState.fetching)
       return
-    return release(turn, asked, [from], job.outcome?.cause ?? EndCause.released)
+    return release(transition, asked, [from], job.outcome?.cause ?? EndCause.released)
   }
-  if (releaseIfLost(turn, job, gang, from)) return
-  const elapsed = clockAfterSleep(turn, job, gang)
+  if (releaseIfLost(transition, job, gang, from)) return
+  const elapsed = clockAfterSleep(transition, job, gang)
   const most =
     gang.startedAt === undefined
       ? 0
-      : member.units.length * ownMs(member, Math.max(elapsed, sinceCommitMs(gang, turn.at.wallMs)))
+      : member.units.length * ownMs(member, Math.max(elapsed, sinceCommitMs(gang, transition.at.wallMs)))
   const total = Math.min(asked.unitMs, most)
   const signed = gang.unitMs[from] ?? 0
-  turn.hear(job.job, [from])
-  const before = turn.live(job.job).asks[from] ?? 0
+  transition.hear(job.job, [from])
+  const before = transition.live(job.job).asks[from] ?? 0
   const isRepeat = asked.unitMs <= before || total <= signed
-  turn.note(job.job, 'asks', from, Math.max(before, asked.unitMs))
+  transition.note(job.job, 'asks', from, Math.max(before, asked.unitMs))
   if (isRepeat && gang.renewNumber > 0) {
-    const { voucher } = accountOf(turn.state, member.channel) ?? {}
+    const { voucher } = accountOf(transition.state, member.channel) ?? {}
     const renewal = { number: gang.renewNumber, unitMs: signed, ...(voucher && { voucher }) }
-    return sendRenewal(turn, gang, job.job, from, renewal)
+    return sendRenewal(transition, gang, job.job, from, renewal)
   }
-  sign(turn, job, gang, Math.max(gang.elapsedMs, gang.startedAt === undefined ? 0 : elapsed), { [from]: total })
+  sign(transition, job, gang, Math.max(gang.elapsedMs, gang.startedAt === undefined ? 0 : elapsed), { [from]: total })
 }
 
 /** The renewal of paid leases after a restart had to wait for the limits and the wallet. */
-export function renewOverdue(turn: Turn): void {
-  for (const { job, gang, member } of openLeases(turn.state).filter(isActive)) {
-    const signedMs = (gangOf(turn.job(job.job))?.unitMs[member.peer] ?? 0) / member.units.length
-    const unsignedMs = ownMs(member, elapsedMs(turn.state, job.job, turn.at.monoMs)) - signedMs
-    if (isRenewedUnasked(member) && unsignedMs > gang.terms.renewEveryMs) renewLeases(turn, turn.job(job.job))
+export function renewOverdue(transition: Transition): void {
+  for (const { job, gang, member } of openLeases(transition.state).filter(isActive)) {
+    const signedMs = (gangOf(transition.job(job.job))?.unitMs[member.peer] ?? 0) / member.units.length
+    const unsignedMs = ownMs(member, elapsedMs(transition.state, job.job, transition.at.monoMs)) - signedMs
+    if (isRenewedUnasked(member) && unsignedMs > gang.terms.renewEveryMs)
+      renewLeases(transition, transition.job(job.job))
   }
 }
 
-function sign(turn: Turn, job: Job, gang: Gang, elapsed: number, wanted: Record<PeerId, number>): void {
+function sign(transition: Transition, job: Job, gang: Gang, elapsed: number, wanted: Record<PeerId, number>): void {
   const number = gang.renewNumber + 1
   const renewals = Object.entries(wanted).flatMap(([peer, total]) => {
     const member = memberOf(gang, peer)
-    const paid = member !== undefined && isPaid(member) ? payRenewal(turn, { job, gang, member }, total) : {}
+    const paid = member !== undefined && isPaid(member) ? payRenewal(transition, { job, gang, member }, total) : {}
     return paid === undefined ? [] : { peer, total, paid }
   })
   const unitMs = Object.fromEntries(renewals.map(({ peer, total }) => [peer, total]))
-  turn.record({
+  transition.record({
     type: 'requester/renewed',
     job: job.job,
     attempt: gang.attempt,
     number,
     elapsedMs: elapsed,
     unitMs,
-    ...newHeadway(turn, job, gang)
+    ...newHeadway(transition, job, gang)
   })
   for (const { peer, total, paid } of renewals)
-    sendRenewal(turn, gang, job.job, peer, { number, unitMs: total, ...paid })
+    sendRenewal(transition, gang, job.job, peer, { number, unitMs: total, ...paid })
 }
 
 /** Progress that is not journaled yet, and must survive a restart of this node. */
-function newHeadway(turn: Turn, job: Job, gang: Gang): { headway?: Headway } {
+function newHeadway(transition: Transition, job: Job, gang: Gang): { headway?: Headway } {
   if (job.spec.needs.minNodes < 1 || gang.attempt !== job.attempt) return {}
-  const headway = headwayOf(turn, job)
+  const headway = headwayOf(transition, job)
   const { stored = 0, step = 0 } = gang.headway ?? {}
   return headway.stored > stored || headway.step > step ? { headway } : {}
 }
 
 function sendRenewal(
-  turn: Turn,
+  transition: Transition,
   gang: Gang,
   job: JobId,
   peer: PeerId,
   renewal: Pick<LeaseRenew, 'number' | 'unitMs' | 'voucher'>
 ): void {
   const { epoch = 0 } = memberOf(gang, peer) ?? {}
-  turn.send(peer, { type: 'leaseRenew', job, attempt: gang.attempt, epoch, ...renewal })
+  transition.send(peer, { type: 'leaseRenew', job, attempt: gang.attempt, epoch, ...renewal })
 }
 
 /**
  * The time since Started. The monotonic clock pauses while the host is suspended, so the job's clock catches up with
  * the wall clock if that is ahead.
  */
-function clockAfterSleep(turn: Turn, { job }: Job, { startedAt }: Gang): number {
-  const { monoMs, wallMs } = turn.at
-  const counted = elapsedMs(turn.state, job, monoMs)
+function clockAfterSleep(transition: Transition, { job }: Job, { startedAt }: Gang): number {
+  const { monoMs, wallMs } = transition.at
+  const counted = elapsedMs(transition.state, job, monoMs)
   const passed = startedAt === undefined ? 0 : wallMs - startedAt
   if (passed <= counted) return counted
-  turn.setClock(job, passed)
+  transition.setClock(job, passed)
   return passed
 }
 
-function refuseRenewal(turn: Turn, { from, body }: Signed<RenewAsk>): void {
-  const code = turn.state.jobs[body.job] === undefined ? RefusalCode.unknown : RefusalCode.notMember
-  turn.send(from, refusal('renewAsk', body, { code, field: 'job', asked: body.job }))
+function refuseRenewal(transition: Transition, { from, body }: Signed<RenewAsk>): void {
+  const code = transition.state.jobs[body.job] === undefined ? RefusalCode.unknown : RefusalCode.notMember
+  transition.send(from, refusal('renewAsk', body, { code, field: 'job', asked: body.job }))
 }
 
 function hasAllLeases(gang: Gang, started: Started): boolean {

@@ -3,34 +3,34 @@ import type { PeerId, Result, Signed } from '../../messages/messages.ts'
 import { latestScalars, type Scalars } from '../../messages/scalars.ts'
 import { gangOf, type Job, memberOf } from '../job.ts'
 import type { JobLive } from '../state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { PROGRESS_STATES } from './progress.ts'
 
 /** Follows one member until it is lost, because the values of several would mix in one curve. */
-export function onScalars(turn: Turn, { body, from: peer }: Signed<Scalars>): void {
+export function onScalars(transition: Transition, { body, from: peer }: Signed<Scalars>): void {
   const { attempt, number, curves } = body
-  const job = turn.state.jobs[body.job]
+  const job = transition.state.jobs[body.job]
   if (job?.attempt !== attempt || !PROGRESS_STATES.has(job.state)) return
   if (memberOf(gangOf(job), peer)?.epoch !== body.epoch) return
-  const last = followed(turn, job, peer)
+  const last = followed(transition, job, peer)
   if (last !== undefined && (last.peer !== peer || last.number >= number)) return
   const received = (last?.received ?? 0) + 1
   const latest = latestScalars(last?.latest ?? [], curves)
-  turn.updateLive(job.job, { scalars: { attempt, peer, number, received, latest } })
-  turn.emit(job, 'job:scalars', { peer, number, curves })
+  transition.updateLive(job.job, { scalars: { attempt, peer, number, received, latest } })
+  transition.emit(job, 'job:scalars', { peer, number, curves })
 }
 
 /** The lead's summary fills the gaps if this peer was offline. */
-export function takeScalarSummary(turn: Turn, job: Job, { scalars }: Result): void {
+export function takeScalarSummary(transition: Transition, job: Job, { scalars }: Result): void {
   const peer = gangOf(job)?.driver
   if (scalars === undefined || peer === undefined) return
-  const last = followed(turn, job, peer)
+  const last = followed(transition, job, peer)
   if (last !== undefined && (last.peer !== peer || last.received >= Math.max(last.number, scalars.number))) return
-  turn.emit(job, 'job:scalars', { peer, ...scalars, summary: true })
+  transition.emit(job, 'job:scalars', { peer, ...scalars, summary: true })
 }
 
-function followed(turn: Turn, job: Job, sender: PeerId): JobLive['scalars'] {
-  const { scalars } = turn.live(job.job)
+function followed(transition: Transition, job: Job, sender: PeerId): JobLive['scalars'] {
+  const { scalars } = transition.live(job.job)
   if (scalars?.attempt !== job.attempt) return undefined
   return scalars.peer === sender || gangOf(job)?.lost?.[scalars.peer] === undefined ? scalars : undefined
 }

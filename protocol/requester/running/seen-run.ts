@@ -6,7 +6,7 @@ import type { RunTime } from '../../market/run-time.ts'
 import type { SeenRun } from '../../market/speeds.ts'
 import { EndCause, type ReceiptSignature, type SpeedNote } from '../../messages/messages.ts'
 import { type EndedLease, endKey, gangOf, type Job } from '../job.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import type { JobProgress } from '../state.ts'
 
 /** Steps are counted over at least this time, because reports come at most twice a second. */
@@ -55,16 +55,16 @@ function surpriseOf(runMs: number, expected: RunTime | undefined): Pick<SeenRun,
 }
 
 /** A speed note about the provider, attached to the countersignature for other requesters to use. */
-export function speedNoteFor(turn: Turn, job: Job, provider: string): Pick<ReceiptSignature, 'speed'> {
+export function speedNoteFor(transition: Transition, job: Job, provider: string): Pick<ReceiptSignature, 'speed'> {
   // Restricted jobs issue no note, because the provider shows its notes to other requesters.
   if (job.spec.only !== undefined) return {}
-  const run = seenRun(job, turn.state.progress[job.job])
-  if (run?.stepsPerSecond === undefined || run.provider !== provider || provider === turn.context.self) return {}
+  const run = seenRun(job, transition.state.progress[job.job])
+  if (run?.stepsPerSecond === undefined || run.provider !== provider || provider === transition.context.self) return {}
   const { family, gpu, gpus, stepsPerSecond } = run
   const body: SpeedNote = { type: 'speedNote', provider, family, gpu, gpus, stepsPerSecond }
-  const { wallMs } = turn.at
+  const { wallMs } = transition.at
   return {
-    speed: { from: turn.context.self, issuedAt: wallMs, expiresAt: wallMs + MESSAGE_TTL_MS, body }
+    speed: { from: transition.context.self, issuedAt: wallMs, expiresAt: wallMs + MESSAGE_TTL_MS, body }
   }
 }
 

@@ -4,7 +4,7 @@ import { EndCause, type PeerId } from '../../messages/messages.ts'
 import { askStatus, loseLead } from './finishing.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { failOver } from './amendment.ts'
 import { awaitsLead, bearableSilenceMs, noteIfUnreachable } from './unreachable.ts'
 
@@ -13,23 +13,23 @@ import { awaitsLead, bearableSilenceMs, noteIfUnreachable } from './unreachable.
  * The timeout pauses for up to 10 min while this peer itself is cut off. A job that outlasts silence waits longer,
  * unless its other members have lost the lead too (README, section 9).
  */
-export function watchMembers(turn: Turn, job: Job): void {
+export function watchMembers(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running) return
-  const { monoMs } = turn.at
+  const { monoMs } = transition.at
   const { driver } = gang
-  if (monoMs - turn.live(job.job).watchedMonoMs > WATCH_EVERY_MS + STALLED_MS) {
+  if (monoMs - transition.live(job.job).watchedMonoMs > WATCH_EVERY_MS + STALLED_MS) {
     const peers = gang.members.map(({ peer }) => peer)
-    turn.hear(job.job, peers)
+    transition.hear(job.job, peers)
   }
-  const isPatient = hasOtherBidders(turn, job, gang) || hasJustWoken(turn, job)
-  const isCutOff = seemsCutOff(turn, job, gang, isPatient)
-  turn.updateLive(job.job, { watchedMonoMs: monoMs, ...(isCutOff ? { cutOffMonoMs: monoMs } : {}) })
-  const { heard, cutOffMonoMs, leadSeenMonoMs } = turn.live(job.job)
+  const isPatient = hasOtherBidders(transition, job, gang) || hasJustWoken(transition, job)
+  const isCutOff = seemsCutOff(transition, job, gang, isPatient)
+  transition.updateLive(job.job, { watchedMonoMs: monoMs, ...(isCutOff ? { cutOffMonoMs: monoMs } : {}) })
+  const { heard, cutOffMonoMs, leadSeenMonoMs } = transition.live(job.job)
   const recently = (moment = 0): boolean => monoMs - moment <= HEARD_MS
   const others =
     gang.members.some(({ peer }) => peer !== driver && recently(heard[peer])) ||
-    (job.spec.needs.minNodes > 0 && hearsOthers(turn, [driver], recently))
+    (job.spec.needs.minNodes > 0 && hearsOthers(transition, [driver], recently))
   // If so, the lead is merely slow, or only its link to this peer is down, for example after losing a relay.
   const isSeen = recently(leadSeenMonoMs)
   const silentMs = monoMs - (heard[driver] ?? 0)
@@ -37,16 +37,17 @@ export function watchMembers(turn: Turn, job: Job): void {
   const countedMs = Math.min(silentMs, monoMs - cutOffMonoMs)
   const isOverdue =
     countedMs > (others && !isSeen ? LOST_MS : LOST_ALL_MS) || silentMs > (isPatient ? CUT_OFF_MS : LOST_ALL_MS)
-  noteIfUnreachable(turn, job, gang)
-  const isLost = judgeSilence(turn, job, gang, { silentMs, isOverdue, isMissed: others && !isSeen })
+  noteIfUnreachable(transition, job, gang)
+  const isLost = judgeSilence(transition, job, gang, { silentMs, isOverdue, isMissed: others && !isSeen })
   const silence = isLost ? `silent for ${Math.round(silentMs / 1000)} s` : undefined
-  if (!failOver(turn, job, silence) && silence !== undefined)
-    return loseLead(turn, job.job, EndCause.driverLost, silence)
+  if (!failOver(transition, job, silence) && silence !== undefined)
+    return loseLead(transition, job.job, EndCause.driverLost, silence)
   // A lead that has come back without the job sends nothing unless it is asked.
-  if (gang.maxSilenceMs !== undefined && silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS) askStatus(turn, job)
-  if (!isOverdue && !recently(heard[driver]) && !hearsOthers(turn, [driver, turn.context.self], recently))
-    askWitnesses(turn, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_WITNESSES : MAX_WITNESSES)
-  turn.timer(WATCH_EVERY_MS, job.job, 'watch')
+  if (gang.maxSilenceMs !== undefined && silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS)
+    askStatus(transition, job)
+  if (!isOverdue && !recently(heard[driver]) && !hearsOthers(transition, [driver, transition.context.self], recently))
+    askWitnesses(transition, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_WITNESSES : MAX_WITNESSES)
+  transition.timer(WATCH_EVERY_MS, job.job, 'watch')
 }
 
 /** Longer than a router's restart, and shorter than the ten minutes after which a waiting script gives up. */
@@ -61,63 +62,68 @@ interface Silence {
 }
 
 /** Whether the lead is lost. */
-function judgeSilence(turn: Turn, job: Job, gang: Gang, { silentMs, isOverdue, isMissed }: Silence): boolean {
+function judgeSilence(
+  transition: Transition,
+  job: Job,
+  gang: Gang,
+  { silentMs, isOverdue, isMissed }: Silence
+): boolean {
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
-  if (job.spec.isRetried === true && watchAlternatives(turn, job, gang, silentMs) > RETRY_AFTER_MS) return true
-  const { monoMs } = turn.at
-  const { leadMissedMonoMs = monoMs } = turn.live(job.job)
-  turn.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
+  if (job.spec.isRetried === true && watchAlternatives(transition, job, gang, silentMs) > RETRY_AFTER_MS) return true
+  const { monoMs } = transition.at
+  const { leadMissedMonoMs = monoMs } = transition.live(job.job)
+  transition.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
   // After an outage, a member's first message may come before the heartbeat in which it vouches for the lead.
   return isOverdue && (silentMs > bearableSilenceMs(job, gang) || (isMissed && monoMs - leadMissedMonoMs > HEARD_MS))
 }
 
 /** Probes the other bidders and their pools. Returns for how long one of them has answered while the lead has not. */
-function watchAlternatives(turn: Turn, job: Job, gang: Gang, silentMs: number): number {
-  const { monoMs } = turn.at
-  const { heard, leadSeenMonoMs, alternativeMonoMs = monoMs } = turn.live(job.job)
+function watchAlternatives(transition: Transition, job: Job, gang: Gang, silentMs: number): number {
+  const { monoMs } = transition.at
+  const { heard, leadSeenMonoMs, alternativeMonoMs = monoMs } = transition.live(job.job)
   const isMissing = silentMs > LOST_MS && (gang.members.length === 1 || monoMs - leadSeenMonoMs > LOST_MS)
   const couldRetry = (witness: PeerId): boolean => job.plan.some(({ peer, pool }) => [peer, pool].includes(witness))
-  const peers = isMissing ? witnesses(turn, job).filter(couldRetry).slice(0, MAX_LATE_WITNESSES) : []
+  const peers = isMissing ? witnesses(transition, job).filter(couldRetry).slice(0, MAX_LATE_WITNESSES) : []
   if (silentMs % LOST_MS < WATCH_EVERY_MS)
-    for (const peer of peers) turn.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
+    for (const peer of peers) transition.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
   const isInReach = peers.some((peer) => monoMs - (heard[peer] ?? -Infinity) <= LOST_ALL_MS)
-  turn.updateLive(job.job, { alternativeMonoMs: isInReach ? alternativeMonoMs : undefined })
+  transition.updateLive(job.job, { alternativeMonoMs: isInReach ? alternativeMonoMs : undefined })
   return isInReach ? monoMs - alternativeMonoMs : 0
 }
 
 /** A lead that is only slow gets as much time as one that other members still hear. */
-export function noteSlowLead(turn: Turn, peer: PeerId): void {
-  for (const id of Object.keys(turn.state.live)) {
-    const job = turn.state.jobs[id]
+export function noteSlowLead(transition: Transition, peer: PeerId): void {
+  for (const id of Object.keys(transition.state.live)) {
+    const job = transition.state.jobs[id]
     if (job?.state === JobState.running && gangOf(job)?.driver === peer)
-      turn.updateLive(id, { leadSeenMonoMs: turn.at.monoMs })
+      transition.updateLive(id, { leadSeenMonoMs: transition.at.monoMs })
   }
 }
 
 /** A state timed out while waiting for the lead. If this host just resumed from sleep, messages may still be coming. */
-export function onLeadOverdue(turn: Turn, job: Job, cause: EndCause, detail: string): void {
-  if (awaitsLead(turn, job) || hasJustWoken(turn, job) || mayHaveTimeLeft(turn, job))
-    return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
+export function onLeadOverdue(transition: Transition, job: Job, cause: EndCause, detail: string): void {
+  if (awaitsLead(transition, job) || hasJustWoken(transition, job) || mayHaveTimeLeft(transition, job))
+    return transition.timer(WATCH_EVERY_MS, job.job, 'phase')
   // Nobody knows whether a silent lead's program reached its time limit.
-  const isSilent = gangOf(job)?.maxSilenceMs !== undefined && turn.live(job.job).unreachableSinceAt !== undefined
-  loseLead(turn, job.job, isSilent ? EndCause.driverLost : cause, detail)
+  const isSilent = gangOf(job)?.maxSilenceMs !== undefined && transition.live(job.job).unreachableSinceAt !== undefined
+  loseLead(transition, job.job, isSilent ? EndCause.driverLost : cause, detail)
 }
 
 /**
  * Extends the overdue start of an unattended job while this peer seems to be offline, since the program may be running.
  * Once other providers have answered for a minute and the lead has not, the job moves. Returns whether it waits.
  */
-export function awaitStart(turn: Turn, job: Job): boolean {
+export function awaitStart(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
   if (gang?.terms.unattended !== true) return false
-  if (!awaitsLead(turn, job) && !hasJustWoken(turn, job)) return false
-  const { monoMs } = turn.at
-  if (seemsCutOff(turn, job, gang, true)) turn.updateLive(job.job, { cutOffMonoMs: monoMs })
-  else if (monoMs - turn.live(job.job).cutOffMonoMs > LOST_ALL_MS && !hasJustWoken(turn, job)) return false
-  askStatus(turn, job)
-  askWitnesses(turn, job, MAX_WITNESSES)
-  turn.timer(HEARD_MS, job.job, 'phase')
+  if (!awaitsLead(transition, job) && !hasJustWoken(transition, job)) return false
+  const { monoMs } = transition.at
+  if (seemsCutOff(transition, job, gang, true)) transition.updateLive(job.job, { cutOffMonoMs: monoMs })
+  else if (monoMs - transition.live(job.job).cutOffMonoMs > LOST_ALL_MS && !hasJustWoken(transition, job)) return false
+  askStatus(transition, job)
+  askWitnesses(transition, job, MAX_WITNESSES)
+  transition.timer(HEARD_MS, job.job, 'phase')
   return true
 }
 
@@ -125,35 +131,35 @@ export function awaitStart(turn: Turn, job: Job): boolean {
  * After a restart, the elapsed term comes from the wall clock, which may have jumped. So a responsive lead gets up to a
  * full term on the monotonic clock. It enforces the real deadline with its own clock.
  */
-function mayHaveTimeLeft(turn: Turn, job: Job): boolean {
+function mayHaveTimeLeft(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running || job.stopAsked) return false
-  const { monoMs } = turn.at
-  const { heard, enteredMonoMs } = turn.live(job.job)
+  const { monoMs } = transition.at
+  const { heard, enteredMonoMs } = transition.live(job.job)
   return monoMs - (heard[gang.driver] ?? 0) <= LOST_MS && monoMs - enteredMonoMs < gang.terms.termMs + STOP_MS
 }
 
 /** After resuming from sleep, a host may be offline for minutes. A job that is being stopped does not wait for that. */
-function hasJustWoken({ state, at }: Turn, job: Job): boolean {
+function hasJustWoken({ state, at }: Transition, job: Job): boolean {
   return !job.stopAsked && at.monoMs - (state.wokeMonoMs ?? -Infinity) < CUT_OFF_MS
 }
 
 /** Whether there are other bidders to probe for connectivity. Peers that never answered may not be running at all. */
-function hasOtherBidders(turn: Turn, job: Job, gang: Gang): boolean {
-  return job.plan.some(({ peer }) => peer !== turn.context.self && memberOf(gang, peer) === undefined)
+function hasOtherBidders(transition: Transition, job: Job, gang: Gang): boolean {
+  return job.plan.some(({ peer }) => peer !== transition.context.self && memberOf(gang, peer) === undefined)
 }
 
 /** Whether no peer at all was heard within `LOST_MS`, which suggests a local outage. */
-function seemsCutOff(turn: Turn, { job }: Job, { driver }: Gang, isPatient: boolean): boolean {
-  const recently = (moment = 0): boolean => turn.at.monoMs - moment <= LOST_MS
+function seemsCutOff(transition: Transition, { job }: Job, { driver }: Gang, isPatient: boolean): boolean {
+  const recently = (moment = 0): boolean => transition.at.monoMs - moment <= LOST_MS
   // The local provider is heard even without a network, so it counts only if there is nobody else to probe.
-  const except = isPatient ? [driver, turn.context.self] : [driver]
-  return !recently(turn.live(job).heard[driver]) && !hearsOthers(turn, except, recently)
+  const except = isPatient ? [driver, transition.context.self] : [driver]
+  return !recently(transition.live(job).heard[driver]) && !hearsOthers(transition, except, recently)
 }
 
 /** Members of other jobs also prove that this peer is online. For a restartable job, that evidence is enough. */
-function hearsOthers(turn: Turn, except: PeerId[], recently: (moment: number) => boolean): boolean {
-  return Object.values(turn.state.live).some(({ heard }) =>
+function hearsOthers(transition: Transition, except: PeerId[], recently: (moment: number) => boolean): boolean {
+  return Object.values(transition.state.live).some(({ heard }) =>
     Object.entries(heard).some(([peer, moment]) => !except.includes(peer) && recently(moment))
   )
 }
@@ -168,20 +174,21 @@ const MAX_LATE_WITNESSES = 10
  * Peers to probe for connectivity: non-members that were asked for the job or bid on it. The content of their answers
  * is ignored.
  */
-export function witnesses(turn: Turn, job: Job): PeerId[] {
+export function witnesses(transition: Transition, job: Job): PeerId[] {
   const gang = gangOf(job)
-  const peers = new Set([...job.plan.map(({ peer }) => peer), ...turn.live(job.job).asked])
+  const peers = new Set([...job.plan.map(({ peer }) => peer), ...transition.live(job.job).asked])
   return [...peers].filter(
-    (peer) => gang !== undefined && memberOf(gang, peer) === undefined && peer !== turn.context.self
+    (peer) => gang !== undefined && memberOf(gang, peer) === undefined && peer !== transition.context.self
   )
 }
 
-export function onHeard(turn: Turn, job: Job, peer: PeerId): void {
-  turn.hear(job.job, [peer])
+export function onHeard(transition: Transition, job: Job, peer: PeerId): void {
+  transition.hear(job.job, [peer])
 }
 
 /** Probes other peers with a StatusAsk. Any answer proves that this peer is not cut off. */
-function askWitnesses(turn: Turn, job: Job, most: number): void {
+function askWitnesses(transition: Transition, job: Job, most: number): void {
   const { job: id, attempt } = job
-  for (const peer of witnesses(turn, job).slice(0, most)) turn.send(peer, { type: 'statusAsk', job: id, attempt })
+  for (const peer of witnesses(transition, job).slice(0, most))
+    transition.send(peer, { type: 'statusAsk', job: id, attempt })
 }

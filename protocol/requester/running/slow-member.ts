@@ -19,7 +19,7 @@ import { outcomeOf } from '../../messages/make.ts'
 import { gangPace, noteMeasuredPace } from '../pace.ts'
 import { isRuledOut, viewFor } from '../placing/plan.ts'
 import { replaceNow } from './replace.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { canReplaceInPlace } from './amendment.ts'
 import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
@@ -31,77 +31,92 @@ const ASK_OTHERS_EVERY_MS = 5 * 60_000
 /** Bids arriving later than this after a checkpoint are ignored, because a restart would lose too much work. */
 const ANSWER_MS = 15_000
 
-export function onStepsMeasured(turn: Turn, report: Extract<Report, { type: 'stepsMeasured' }>): void {
-  const job = turn.state.jobs[report.job]
+export function onStepsMeasured(transition: Transition, report: Extract<Report, { type: 'stepsMeasured' }>): void {
+  const job = transition.state.jobs[report.job]
   if (job?.state !== JobState.running || job.attempt !== report.attempt) return
-  noteMeasuredPace(turn, job, report.peer, report)
-  nameSlowMember(turn, job)
+  noteMeasuredPace(transition, job, report.peer, report)
+  nameSlowMember(transition, job)
 }
 
 /** Reports a straggler to the user, once per attempt. */
-export function nameSlowMember(turn: Turn, job: Job): void {
+export function nameSlowMember(transition: Transition, job: Job): void {
   const gang = gangOf(job)
-  if (gang === undefined || job.state !== JobState.running || turn.live(job.job).slow !== undefined) return
-  const slow = slowMemberOf(turn, job, gang)
+  if (gang === undefined || job.state !== JobState.running || transition.live(job.job).slow !== undefined) return
+  const slow = slowMemberOf(transition, job, gang)
   if (slow === undefined) return
-  turn.updateLive(job.job, { slow: slow.peer })
-  const restarts = job.spec.needs.minNodes >= 1 && restartLimit(turn, job) > 0
-  const replaces = mayReplace(turn, job, slow.peer)
+  transition.updateLive(job.job, { slow: slow.peer })
+  const restarts = job.spec.needs.minNodes >= 1 && restartLimit(transition, job) > 0
+  const replaces = mayReplace(transition, job, slow.peer)
   const only = gang.commit !== undefined && !canReplaceInPlace(job, slow.peer) && { onlyByRestart: true }
-  turn.emit(job, 'job:held-up', { ...slow, name: memberOf(gang, slow.peer)?.name ?? '', replaces, restarts, ...only })
+  transition.emit(job, 'job:held-up', {
+    ...slow,
+    name: memberOf(gang, slow.peer)?.name ?? '',
+    replaces,
+    restarts,
+    ...only
+  })
 }
 
 /** Looks for a faster provider. Called right after a checkpoint, when a restart loses the least work. */
-export function askForQuicker(turn: Turn, job: Job, gang: Gang): void {
-  const { askedQuickerMonoMs: askedMonoMs } = turn.live(job.job)
-  const { monoMs } = turn.at
+export function askForQuicker(transition: Transition, job: Job, gang: Gang): void {
+  const { askedQuickerMonoMs: askedMonoMs } = transition.live(job.job)
+  const { monoMs } = transition.at
   if (askedMonoMs !== undefined && monoMs - askedMonoMs < ASK_OTHERS_EVERY_MS) return
-  const slow = slowMemberOf(turn, job, gang)
-  if (slow === undefined || !mayReplace(turn, job, slow.peer) || canReplaceInPlace(job, slow.peer)) return
-  turn.updateLive(job.job, { askedQuickerMonoMs: monoMs })
-  const audience = turn.audience(job)
-  if (audience !== undefined) return askOthers(turn, job, gang, audience)
-  const needs = payingNeeds(turn, job)
+  const slow = slowMemberOf(transition, job, gang)
+  if (slow === undefined || !mayReplace(transition, job, slow.peer) || canReplaceInPlace(job, slow.peer)) return
+  transition.updateLive(job.job, { askedQuickerMonoMs: monoMs })
+  const audience = transition.audience(job)
+  if (audience !== undefined) return askOthers(transition, job, gang, audience)
+  const needs = payingNeeds(transition, job)
   const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
-  turn.effects.push({ type: 'lookup', job: job.job, attempt: job.attempt, needs, limit })
+  transition.effects.push({ type: 'lookup', job: job.job, attempt: job.attempt, needs, limit })
 }
 
 /** Asks the lookup's candidates to bid for the next attempt, which starts only if a bid is good enough. */
-export function onOthers(turn: Turn, { job: id, attempt, peers }: Extract<Report, { type: 'candidates' }>): void {
-  const job = turn.state.jobs[id]
+export function onOthers(
+  transition: Transition,
+  { job: id, attempt, peers }: Extract<Report, { type: 'candidates' }>
+): void {
+  const job = transition.state.jobs[id]
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || job.attempt !== attempt) return
   // Ignore a late result of the job's initial lookup.
-  if (!hasJustAsked(turn, job)) return
+  if (!hasJustAsked(transition, job)) return
   askOthers(
-    turn,
+    transition,
     job,
     gang,
     peers.map(({ peer }) => peer)
   )
 }
 
-function askOthers(turn: Turn, job: Job, gang: Gang, peers: readonly PeerId[]): void {
+function askOthers(transition: Transition, job: Job, gang: Gang, peers: readonly PeerId[]): void {
   for (const peer of peers)
-    if (mayJoin(turn, job, gang, peer)) turn.send(peer, offerOf(turn, { ...job, attempt: job.attempt + 1 }))
+    if (mayJoin(transition, job, gang, peer))
+      transition.send(peer, offerOf(transition, { ...job, attempt: job.attempt + 1 }))
 }
 
 /** Replaces the straggler with the bidder if the program would then finish sooner. */
-export function onQuickerBid(turn: Turn, { from: peer, body: bid }: Signed<Bid>): void {
-  const job = turn.state.jobs[bid.job]
+export function onQuickerBid(transition: Transition, { from: peer, body: bid }: Signed<Bid>): void {
+  const job = transition.state.jobs[bid.job]
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || bid.attempt !== job.attempt + 1) return
-  if (!hasJustAsked(turn, job) || !mayJoin(turn, job, gang, peer) || bidFault(job.spec.needs, bid) !== undefined) return
-  requestBenchmarks(turn, job, [{ peer, bid }])
-  if (paymentMismatch(turn, job, peer, bid) !== undefined) return
-  const received: ReceivedBid = { peer, bid, atMonoMs: turn.at.monoMs }
-  const newcomerMs = expectedComputeMs(turn, job, received)
-  const slow = slowMemberOf(turn, job, gang, newcomerMs)
-  if (slow === undefined || !mayReplace(turn, job, slow.peer)) return
+  if (
+    !hasJustAsked(transition, job) ||
+    !mayJoin(transition, job, gang, peer) ||
+    bidFault(job.spec.needs, bid) !== undefined
+  )
+    return
+  requestBenchmarks(transition, job, [{ peer, bid }])
+  if (paymentMismatch(transition, job, peer, bid) !== undefined) return
+  const received: ReceivedBid = { peer, bid, atMonoMs: transition.at.monoMs }
+  const newcomerMs = expectedComputeMs(transition, job, received)
+  const slow = slowMemberOf(transition, job, gang, newcomerMs)
+  if (slow === undefined || !mayReplace(transition, job, slow.peer)) return
   // The next attempt asks this provider directly. Without it, the slow one would be taken again.
-  turn.note(job.job, 'bids', peer, received)
+  transition.note(job.job, 'bids', peer, received)
   replaceNow(
-    turn,
+    transition,
     job,
     gang,
     slow.peer,
@@ -110,47 +125,58 @@ export function onQuickerBid(turn: Turn, { from: peer, body: bid }: Signed<Bid>)
 }
 
 /** The member that this provider, or any that is as fast as the others, should replace. */
-export function stragglerToReplace(turn: Turn, job: Job, gang: Gang, newcomer?: ReceivedBid): PeerId | undefined {
-  const slow = slowMemberOf(turn, job, gang, newcomer && expectedComputeMs(turn, job, newcomer))
-  return slow !== undefined && mayReplace(turn, job, slow.peer) ? slow.peer : undefined
+export function stragglerToReplace(
+  transition: Transition,
+  job: Job,
+  gang: Gang,
+  newcomer?: ReceivedBid
+): PeerId | undefined {
+  const slow = slowMemberOf(transition, job, gang, newcomer && expectedComputeMs(transition, job, newcomer))
+  return slow !== undefined && mayReplace(transition, job, slow.peer) ? slow.peer : undefined
 }
 
-function hasJustAsked(turn: Turn, { job }: Job): boolean {
-  const { askedQuickerMonoMs: askedMonoMs = -Infinity } = turn.live(job)
-  return turn.at.monoMs - askedMonoMs <= ANSWER_MS
+function hasJustAsked(transition: Transition, { job }: Job): boolean {
+  const { askedQuickerMonoMs: askedMonoMs = -Infinity } = transition.live(job)
+  return transition.at.monoMs - askedMonoMs <= ANSWER_MS
 }
 
 /** There is no straggler once the program has ended, during an inspection or while it saves its last files. */
-function slowMemberOf(turn: Turn, job: Job, gang: Gang, newcomerMs?: number): SlowMember | undefined {
-  if (job.state !== JobState.running || turn.live(job.job).inspection !== undefined) return undefined
+function slowMemberOf(transition: Transition, job: Job, gang: Gang, newcomerMs?: number): SlowMember | undefined {
+  if (job.state !== JobState.running || transition.live(job.job).inspection !== undefined) return undefined
   // The members of a split have unequal work.
   if (gang.layers !== undefined) return undefined
-  const pace = gangPace(turn, job, gang)
+  const pace = gangPace(transition, job, gang)
   return pace && findSlowMember(pace, newcomerMs)
 }
 
 /** A provider is replaced at most once. If it was chosen again, there was no alternative. */
-function mayReplace(turn: Turn, job: Job, peer: PeerId): boolean {
+function mayReplace(transition: Transition, job: Job, peer: PeerId): boolean {
   const { spec, gangs } = job
   if (spec.replaceSlow !== true) return false
-  if (!canReplaceInPlace(job, peer) && !judgeLoss(turn, job, outcomeOf(EndCause.providerLost, '')).again) return false
+  if (!canReplaceInPlace(job, peer) && !judgeLoss(transition, job, outcomeOf(EndCause.providerLost, '')).again)
+    return false
   const replaced = Object.values(gangs).flatMap((gang) =>
     Object.keys(gang.lost ?? {}).filter((lost) => isReplaced(gang, lost))
   )
   return replaced.length < MAX_REPLACED && !replaced.includes(peer)
 }
 
-function mayJoin(turn: Turn, job: Job, gang: Gang, peer: PeerId): boolean {
-  return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && !hasFailed(job, peer) && turn.allows(job, peer)
+function mayJoin(transition: Transition, job: Job, gang: Gang, peer: PeerId): boolean {
+  return (
+    memberOf(gang, peer) === undefined &&
+    !isRuledOut(job, peer) &&
+    !hasFailed(job, peer) &&
+    transition.allows(job, peer)
+  )
 }
 
 /** Estimates a bidder's compute time per step by scaling the members' times by their relative speeds. */
-function expectedComputeMs(turn: Turn, job: Job, newcomer: ReceivedBid): number {
-  const { speeds } = viewFor(turn, job, [newcomer])
+function expectedComputeMs(transition: Transition, job: Job, newcomer: ReceivedBid): number {
+  const { speeds } = viewFor(transition, job, [newcomer])
   const { family = '' } = job.spec.needs
   const logOf = (provider: PeerId, gpu: string): number => speedOf(speeds, { family, gpu, provider }).log
   const own = logOf(newcomer.peer, newcomer.bid.units[0]?.model ?? '')
-  const expected = Object.entries(gangPace(turn, job, gangOf(job) as Gang)?.computeMs ?? {}).map(
+  const expected = Object.entries(gangPace(transition, job, gangOf(job) as Gang)?.computeMs ?? {}).map(
     ([peer, computeMs]) => {
       const model = job.plan.find((row) => row.peer === peer)?.model ?? ''
       return computeMs * exp(logOf(peer, model) - own)

@@ -4,34 +4,34 @@ import { endJob, failAttempt, participants, release } from '../attempt.ts'
 import { JobState } from '../job-states.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { gangOf, type Job } from '../job.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 /**
  * The user stops a job. Before the Commit it ends at once. After it, the lead must answer first, because the program
  * may have started.
  * @param unpaid the reason, if it is this node that stops the job because it cannot pay
  */
-export function stopJob(turn: Turn, id: JobId, unpaid?: string): void {
-  const job = turn.state.jobs[id]
+export function stopJob(transition: Transition, id: JobId, unpaid?: string): void {
+  const job = transition.state.jobs[id]
   if (job === undefined || job.state === JobState.ended || job.stopAsked) return
   const why = unpaid === undefined ? {} : { unpaid }
-  turn.record({ type: 'requester/stopAsked', job: id, ...why })
-  turn.emit(job, 'job:stop-asked', { state: job.state, ...why })
+  transition.record({ type: 'requester/stopAsked', job: id, ...why })
+  transition.emit(job, 'job:stop-asked', { state: job.state, ...why })
   const outcome = outcomeOf(EndCause.stopped, 'stopped before it started')
   switch (job.state) {
     case JobState.waiting:
     case JobState.offered:
     case JobState.planned:
-      return endJob(turn, id, outcome)
+      return endJob(transition, id, outcome)
     case JobState.awarding:
-      release(turn, job, participants(job), EndCause.stopped)
-      return endJob(turn, id, outcome)
+      release(transition, job, participants(job), EndCause.stopped)
+      return endJob(transition, id, outcome)
     case JobState.committing:
     case JobState.forming:
-      return failAttempt(turn, id, { outcome, soft: [], hard: [], counted: false, settled: false })
+      return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: false, settled: false })
     case JobState.running:
-      repeatStop(turn, turn.job(id))
-      return turn.exitTimer(id)
+      repeatStop(transition, transition.job(id))
+      return transition.exitTimer(id)
     case JobState.withdrawing:
     case JobState.finishing:
     case JobState.fetching:
@@ -41,9 +41,9 @@ export function stopJob(turn: Turn, id: JobId, unpaid?: string): void {
 }
 
 /** Asks the lead again to stop the program. */
-export function repeatStop(turn: Turn, job: Job): void {
+export function repeatStop(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (!job.stopAsked || gang === undefined) return
-  release(turn, job, [gang.driver], EndCause.stopped)
-  turn.scheduleRepeat(job.job)
+  release(transition, job, [gang.driver], EndCause.stopped)
+  transition.scheduleRepeat(job.job)
 }

@@ -3,36 +3,36 @@ import { type MessageOf, EndCause, type Outcome, type Output, type Result } from
 import { mergeSync, NO_SYNC, type SyncState } from '../../messages/sync.ts'
 import { gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { isOriginal, revisionOf } from '../../messages/roster.ts'
 import { hasNewLead } from './amendment.ts'
 import { recordLosses } from './recovery.ts'
 
-export function onSyncStatus(turn: Turn, { from, body }: MessageOf<'syncStatus'>): void {
-  const job = turn.state.jobs[body.job]
+export function onSyncStatus(transition: Transition, { from, body }: MessageOf<'syncStatus'>): void {
+  const job = transition.state.jobs[body.job]
   const gang = gangOf(job)
   const member = memberOf(gang, from)
   if (job?.attempt !== body.attempt || member?.epoch !== body.epoch || job.state === JobState.ended) return
   if (gang === undefined || gang.lost?.[from] !== undefined) return
   const about = { job: job.job, attempt: job.attempt }
-  turn.updateLive(job.job, { revisions: { ...turn.live(job.job).revisions, [from]: body.revision } })
+  transition.updateLive(job.job, { revisions: { ...transition.live(job.job).revisions, [from]: body.revision } })
   // Until a new lead knows of its role, it serves only the log of its own rank.
   const leads = from === gang.driver && hasNewLead(gang) && body.revision === revisionOf(gang.commit)
-  if (leads && job.state === JobState.running) turn.effects.push({ type: 'followLogs', ...about, from })
-  if (isOriginal(member)) return takeSync(turn, job, body.sync)
+  if (leads && job.state === JobState.running) transition.effects.push({ type: 'followLogs', ...about, from })
+  if (isOriginal(member)) return takeSync(transition, job, body.sync)
   if (!body.sync.started || member.hasJoined) return
-  turn.record({ type: 'requester/joined', ...about, peer: from })
-  turn.emit(job, 'job:member-joined', { peer: from, name: member.name, rank: member.replaces })
+  transition.record({ type: 'requester/joined', ...about, peer: from })
+  transition.emit(job, 'job:member-joined', { peer: from, name: member.name, rank: member.replaces })
 }
 
 /** Catches up on training state from the Result, in case this peer was offline. */
-export function takeResultSync(turn: Turn, job: Job, { sync }: Result): void {
+export function takeResultSync(transition: Transition, job: Job, { sync }: Result): void {
   const gang = gangOf(job)
   if (sync === undefined || gang === undefined) return
-  takeSync(turn, job, sync)
+  takeSync(transition, job, sync)
   const losses = [...new Set(sync.lost)].map((peer) => ({ peer, cause: EndCause.providerLost, detail: '' }))
-  if (gang.commit !== undefined) recordLosses(turn, job, gang, losses)
+  if (gang.commit !== undefined) recordLosses(transition, job, gang, losses)
 }
 
 /** Without rank 0, a job has succeeded only if the weights that another member saved are here. */
@@ -50,10 +50,10 @@ export function checkedOutcome(job: Job, { outcome, outputs, sync }: Result, mis
   )
 }
 
-function takeSync(turn: Turn, job: Job, update: SyncState): void {
+function takeSync(transition: Transition, job: Job, update: SyncState): void {
   const known = { ...NO_SYNC, ...gangOf(job)?.sync }
   const { started, notes } = mergeSync(known, update)
   if (job.spec.needs.sync === undefined || (started === known.started && notes.length === known.notes.length)) return
-  turn.record({ type: 'requester/synced', job: job.job, attempt: job.attempt, sync: { started, notes } })
-  if (started !== known.started) turn.emit(job, 'job:sync-started')
+  transition.record({ type: 'requester/synced', job: job.job, attempt: job.attempt, sync: { started, notes } })
+  if (started !== known.started) transition.emit(job, 'job:sync-started')
 }

@@ -4,7 +4,7 @@ import type { Message, Signed } from '../../messages/messages.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { hasAdvance, isPaid } from '../payment/accounts.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
 /** For this long, silence alone does not end the job. Paid leases end without renewals or an advance. */
 export function bearableSilenceMs({ stopAsked }: Job, gang: Gang): number {
@@ -12,50 +12,50 @@ export function bearableSilenceMs({ stopAsked }: Job, gang: Gang): number {
   return stopAsked || needsRenewals ? 0 : (gang.maxSilenceMs ?? 0)
 }
 
-function leadSilentMs(turn: Turn, { job }: Job, { driver }: Gang): number {
-  const { heard, enteredMonoMs } = turn.live(job)
-  return turn.at.monoMs - (heard[driver] ?? enteredMonoMs)
+function leadSilentMs(transition: Transition, { job }: Job, { driver }: Gang): number {
+  const { heard, enteredMonoMs } = transition.live(job)
+  return transition.at.monoMs - (heard[driver] ?? enteredMonoMs)
 }
 
-export function noteIfUnreachable(turn: Turn, job: Job, gang: Gang): void {
-  const silentMs = leadSilentMs(turn, job, gang)
+export function noteIfUnreachable(transition: Transition, job: Job, gang: Gang): void {
+  const silentMs = leadSilentMs(transition, job, gang)
   if (job.spec.outlastsSilence === undefined || silentMs <= LOST_MS) return
-  if (turn.live(job.job).unreachableSinceAt !== undefined) return
-  const sinceAt = Math.round(turn.at.wallMs - silentMs)
-  turn.updateLive(job.job, { unreachableSinceAt: sinceAt })
-  turn.emit(job, 'job:unreachable', { peer: gang.driver, sinceAt })
+  if (transition.live(job.job).unreachableSinceAt !== undefined) return
+  const sinceAt = Math.round(transition.at.wallMs - silentMs)
+  transition.updateLive(job.job, { unreachableSinceAt: sinceAt })
+  transition.emit(job, 'job:unreachable', { peer: gang.driver, sinceAt })
 }
 
 /** Any message from the lead about the job shows that it is back. */
-export function noteIfBack(turn: Turn, { from, body }: Signed<Message>): void {
-  const job = 'job' in body ? turn.state.jobs[body.job] : undefined
+export function noteIfBack(transition: Transition, { from, body }: Signed<Message>): void {
+  const job = 'job' in body ? transition.state.jobs[body.job] : undefined
   if (job?.spec.outlastsSilence === undefined) return
   const gang = gangOf(job)
   // There are no regular heartbeats before the start or after the end.
   const isQuiet = job.state === JobState.forming || job.state === JobState.fetching
   if (isQuiet && gang?.terms.unattended === true && job.plan.some(({ peer }) => peer === from))
-    turn.hear(job.job, [from])
-  if (gang?.driver !== from || turn.live(job.job).unreachableSinceAt === undefined) return
+    transition.hear(job.job, [from])
+  if (gang?.driver !== from || transition.live(job.job).unreachableSinceAt === undefined) return
   // Downloads that failed in this outage must not use up the tries for the next one.
-  turn.hear(job.job, [from], { unreachableSinceAt: undefined, leadBackMonoMs: turn.at.monoMs, fetches: 0 })
-  turn.emit(job, 'job:reachable', { peer: from })
+  transition.hear(job.job, [from], { unreachableSinceAt: undefined, leadBackMonoMs: transition.at.monoMs, fetches: 0 })
+  transition.emit(job, 'job:reachable', { peer: from })
 }
 
 /** Whether files are missing only because their lead is out of reach. One in reach repeats its Result. */
-export function awaitsDownload(turn: Turn, job: Job, gang: Gang): boolean {
-  return leadSilentMs(turn, job, gang) > FINISH_MS && awaitsLead(turn, job)
+export function awaitsDownload(transition: Transition, job: Job, gang: Gang): boolean {
+  return leadSilentMs(transition, job, gang) > FINISH_MS && awaitsLead(transition, job)
 }
 
 /** Whether an overdue job may have ended well at a lead that could not report it yet. */
-export function awaitsLead(turn: Turn, job: Job): boolean {
+export function awaitsLead(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
   const bearableMs = gang === undefined ? 0 : bearableSilenceMs(job, gang)
   if (gang === undefined || bearableMs === 0) return false
-  noteIfUnreachable(turn, job, gang)
-  const { monoMs } = turn.at
-  const { unreachableSinceAt, leadBackMonoMs = -Infinity, enteredMonoMs } = turn.live(job.job)
+  noteIfUnreachable(transition, job, gang)
+  const { monoMs } = transition.at
+  const { unreachableSinceAt, leadBackMonoMs = -Infinity, enteredMonoMs } = transition.live(job.job)
   // A lead that comes and goes must not keep the job open forever.
   if (monoMs - enteredMonoMs > gang.terms.termMs + bearableMs + FINISH_MS) return false
   if (unreachableSinceAt === undefined) return monoMs - leadBackMonoMs < FINISH_MS
-  return leadSilentMs(turn, job, gang) <= bearableMs
+  return leadSilentMs(transition, job, gang) <= bearableMs
 }

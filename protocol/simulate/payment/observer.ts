@@ -55,7 +55,7 @@ export class PaymentObserver {
       const graceMs = Math.min(effect.graceMs ?? 0, effect.withinMs ?? Infinity)
       if (granted) events.push({ event: 'sim:work-ended', ...granted.paid, graceMs })
     }
-    // A voucher may cover all usage that is signed in the same turn.
+    // A voucher may cover all usage that is signed in the same transition.
     return events.sort((a, b) => Number(a.event === 'sim:voucher-signed') - Number(b.event === 'sim:voucher-signed'))
   }
 

@@ -59,7 +59,7 @@ class Payments implements RunExtension {
         wallet.start(this.#scenario.isPrivate)
       },
       handle: (effect) => this.#wallets.get(self)?.handle(effect),
-      observe: (input, turn) => this.#observer.observe(self, input, turn)
+      observe: (input, decision) => this.#observer.observe(self, input, decision)
     }
   }
 

@@ -43,8 +43,8 @@ export const bench: Bench = {
     const rounds: number[][] = []
     for (let round = 0; round <= ROUNDS; round++) {
       const ms: number[] = []
-      for (const turn of ways.keys()) {
-        const way = (round + turn) % ways.length
+      for (const offset of ways.keys()) {
+        const way = (round + offset) % ways.length
         const into = await mkdtemp(join(dir, 'into-'))
         const startMs = performance.now()
         await ways[way]!(into)

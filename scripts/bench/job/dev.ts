@@ -1,6 +1,6 @@
 /**
  * `dev_save_ms_p50` and `dev_save_ms_p95`: from saving one of 5,000 files until a program in the session of `swarm dev` has
- * read the new text and its answer is back, less the round trip of a line to that program in the same turn.
+ * read the new text and its answer is back, less the round trip of a line to that program in the same round.
  */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,7 +13,7 @@ import { type Bench, quantile } from '../bench.ts'
 import { startBenchTestnet } from '../bench-testnet.ts'
 
 const [FOLDERS, FILES_EACH] = [100, 50]
-const TURNS = 40
+const ROUNDS = 40
 const PAUSE_MS = 300
 const LIMIT_MS = 600_000
 
@@ -62,13 +62,13 @@ export const bench: Bench = {
       }
       await untilRead('0\n')
       const [file, runs] = [join(cwd, '0/0.txt'), [] as number[]]
-      for (let turn = 1; turn <= TURNS; turn++) {
+      for (let round = 1; round <= ROUNDS; round++) {
         await sleep(PAUSE_MS)
         // Editors save in both ways.
-        writeFileSync(turn % 2 === 0 ? file : `${file}.new`, `${turn}\n`)
-        if (turn % 2 === 1) renameSync(`${file}.new`, file)
-        const [savedMs, roundTripMs] = [await untilRead(`${turn}\n`), await untilRead(`${turn}\n`)]
-        report(`save ${turn} of ${TURNS}: ${savedMs.toFixed(0)} ms, round trip ${roundTripMs.toFixed(0)} ms`)
+        writeFileSync(round % 2 === 0 ? file : `${file}.new`, `${round}\n`)
+        if (round % 2 === 1) renameSync(`${file}.new`, file)
+        const [savedMs, roundTripMs] = [await untilRead(`${round}\n`), await untilRead(`${round}\n`)]
+        report(`save ${round} of ${ROUNDS}: ${savedMs.toFixed(0)} ms, round trip ${roundTripMs.toFixed(0)} ms`)
         runs.push(savedMs - roundTripMs)
       }
       session.stdin.end()

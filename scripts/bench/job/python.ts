@@ -1,6 +1,6 @@
 /**
  * `python_call_more_s`: how much longer a program in Python waits for an empty function on another machine than `swarm run`
- * takes for an empty script. Both take turns on one provider, and the measurement is the difference of one turn.
+ * takes for an empty script. Both take turns on one provider, and the measurement is the difference of one round.
  * `python_import_ms`: what `import swarm` adds to the start of Python, from the same program.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -13,7 +13,7 @@ import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/p
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
-const TURNS = 8
+const ROUNDS = 8
 const RUN_LIMIT_MS = 120_000
 const IDLE_WAIT_MS = 10_000
 
@@ -48,15 +48,15 @@ export const bench: Bench = {
       mkdirSync(dir)
       writeFileSync(join(dir, 'empty.py'), '')
       writeFileSync(join(dir, 'call.py'), PROGRAM)
-      for (let turn = 0; turn <= TURNS; turn++) {
+      for (let round = 0; round <= ROUNDS; round++) {
         const run = await timed(world, dir, [SWARM, 'run', '--yes', '--', 'python', 'empty.py'])
         const call = await timed(world, dir, ['python3', 'call.py'])
         const [importMs = Number.NaN, callS = Number.NaN] = call.stdout.split(' ').map(Number)
-        const name = turn === 0 ? 'first turn, not counted' : `turn ${turn} of ${TURNS}`
+        const name = round === 0 ? 'first round, not counted' : `round ${round} of ${ROUNDS}`
         report(
           `${name}: swarm run ${run.seconds.toFixed(2)} s, call ${callS.toFixed(2)} s, import ${importMs.toFixed(1)} ms`
         )
-        if (turn === 0) continue
+        if (round === 0) continue
         runs.python_call_more_s.push(callS - run.seconds)
         runs.python_import_ms.push(importMs)
       }

@@ -3,7 +3,7 @@
  * `swarm run` shows the program's first line, and the answer of its first task. `second_line_over_plain` divides the first
  * by the time of the same program with `--ray none`, which stops before it needs Ray. `second_answer_over_hand` divides
  * the second by the time of the same program outside of Swarm, where `ray.init()` starts a cluster of its own. All three
- * take turns, and the ratios are those of one turn.
+ * take turns, and the ratios are those of one round.
  */
 import { spawn } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,7 +17,7 @@ import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/p
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
-const TURNS = 6
+const ROUNDS = 6
 const MEMORY_MIB = 2048
 const RUN_LIMIT_MS = 120_000
 /** How long to wait for an idle machine. On a busy one only the ratios mean something. */
@@ -64,16 +64,16 @@ export const bench: Bench = {
       const workDir = join(world.folder, 'program')
       mkdirSync(workDir)
       writeFileSync(join(workDir, 'prog.py'), PROGRAM)
-      for (let turn = 0; turn <= TURNS; turn++) {
+      for (let round = 0; round <= ROUNDS; round++) {
         const ray = await swarmRun(world, workDir, [])
         const plain = await swarmRun(world, workDir, ['--ray', 'none'])
         const hand = await runByHand(world, workDir, environment)
         const shown = [ray.line, ray.answer, plain.line, hand.answer].map((ms) => (ms / 1000).toFixed(2))
-        const name = turn === 0 ? 'warm-up' : `round ${turn} of ${TURNS}`
+        const name = round === 0 ? 'warm-up' : `round ${round} of ${ROUNDS}`
         report(
           `${name}: first line ${shown[0]} s, answer ${shown[1]} s; first line without Ray ${shown[2]} s; answer without Swarm ${shown[3]} s`
         )
-        if (turn === 0) continue
+        if (round === 0) continue
         runs['second_line_s']?.push(ray.line / 1000)
         runs['second_answer_s']?.push(ray.answer / 1000)
         runs['second_line_over_plain']?.push(ray.line / plain.line)

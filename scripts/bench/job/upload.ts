@@ -23,7 +23,7 @@ import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
 
 const FILES = 5000
 const LARGE_SCALE = 10
-const TURNS = 4
+const ROUNDS = 4
 const UPLINK = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
 
 export const bench: Bench = {
@@ -60,9 +60,9 @@ export const bench: Bench = {
       for (const dir of [project, large]) await run(world, dir)
       const runs: Record<string, number[]> = {}
       const add = (name: string, value: number): number => (runs[name] ??= []).push(value)
-      for (let turn = 1; turn <= TURNS; turn++) {
+      for (let round = 1; round <= ROUNDS; round++) {
         // Spread evenly, since the time of an edit depends on its place in the archive.
-        const index = Math.floor(((turn - 0.5) * FILES) / TURNS)
+        const index = Math.floor(((round - 0.5) * FILES) / ROUNDS)
         for (const dir of [project, large]) appendFileSync(projectFile(dir, index), 'one more line\n')
         const [edited, plain, larger] = [await run(world, project), await run(world, empty), await run(world, large)]
         const rsyncMs = await byHandMs(world, project)
@@ -70,7 +70,7 @@ export const bench: Bench = {
           ({ kb, ms, exitMs }) => `${kb.toFixed(0)} kB, ${ms.toFixed(0)} ms, exit ${exitMs.toFixed(0)} ms`
         )
         report(
-          `round ${turn} of ${TURNS}: edited ${shown[0]}; empty ${shown[1]}; large ${shown[2]}; rsync and ssh ${rsyncMs.toFixed(0)} ms`
+          `round ${round} of ${ROUNDS}: edited ${shown[0]}; empty ${shown[1]}; large ${shown[2]}; rsync and ssh ${rsyncMs.toFixed(0)} ms`
         )
         add('edit_upload_kb', edited.kb)
         add('edit_line_s', edited.ms / 1000)

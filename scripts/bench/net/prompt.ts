@@ -8,8 +8,8 @@ import { cliMain, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { startBenchTestnet, submit, waitUntilIdle } from '../bench-testnet.ts'
 
-const TURNS = 9
-/** How long to wait for an idle machine before each turn. */
+const ROUNDS = 9
+/** How long to wait for an idle machine before each round. */
 const IDLE_WAIT_MS = 3000
 
 /** Runs a command in a terminal, whose keys and screen are standard input and output. */
@@ -44,14 +44,14 @@ export const bench: Bench = {
       await world.events.until('the program', job, (events) => events.find(({ event }) => event === 'program:running'))
       const env = testnetEnvironment(world.requester.env)
       const runs: number[] = []
-      for (let turn = 0; turn <= TURNS; turn++) {
+      for (let round = 0; round <= ROUNDS; round++) {
         await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
         const startMs = performance.now()
         await prompt([process.execPath, cliMain, 'job', 'exec', job], env)
         const ms = performance.now() - startMs
-        report(`${turn === 0 ? 'warm-up' : `run ${turn} of ${TURNS}`}: ${ms.toFixed(0)} ms`)
+        report(`${round === 0 ? 'warm-up' : `run ${round} of ${ROUNDS}`}: ${ms.toFixed(0)} ms`)
         // The first one compiles the code.
-        if (turn > 0) runs.push(ms)
+        if (round > 0) runs.push(ms)
       }
       return { prompt_ms: runs }
     } finally {

@@ -1,7 +1,7 @@
 /**
- * `jobs_turn_ms`: the most processor time that one turn of a node's event loop takes while it keeps and lists the jobs of
- * ten busy years. Nobody else is answered during a turn. The runs are: a search through all jobs, a list as release 0.1.0
- * had it, and a snapshot of a state with hundreds of jobs that are alive.
+ * `jobs_turn_ms`: the most processor time that one iteration of a node's event loop takes while it keeps and lists the
+ * jobs of ten busy years. Nobody else is answered meanwhile. The runs are: a search through all jobs, a list as release
+ * 0.1.0 had it, and a snapshot of a state with hundreds of jobs that are alive.
  */
 import { jobRoutes } from '../../../node/app/http/routes/jobs.ts'
 import type { ApiContext } from '../../../node/app/http/context.ts'
@@ -14,7 +14,7 @@ import { createPeer } from '../../../protocol/peer.ts'
 import { sha256 } from '../../../protocol/requester/_script.ts'
 import type { Bench } from '../bench.ts'
 import { tempFolders } from '../node-process.ts'
-import { watchTurns } from './receipts.ts'
+import { watchEventLoop } from './receipts.ts'
 
 const JOBS = 200_000
 const PER_BATCH = 200
@@ -63,10 +63,10 @@ export const bench: Bench = {
         [`a snapshot with ${ALIVE} jobs that are alive`, async () => await store.snapshot(alive)]
       ]
       for (const [what, work] of works) {
-        const turns = watchTurns()
+        const eventLoop = watchEventLoop()
         const started = performance.now()
         await work()
-        const most = turns.end()
+        const most = eventLoop.end()
         const seconds = (performance.now() - started) / 1000
         report(`${what}: ${seconds.toFixed(1)} s total, longest event loop stall ${most.toFixed(1)} ms`)
         runs.push(most)

@@ -1,6 +1,6 @@
 /**
- * `receipts_turn_ms`: the most processor time that one turn of a node's event loop takes while `GET /v1/receipts` lists
- * the receipts of ten busy years. Nobody else is answered during a turn. Signatures are checked once in the life of a
+ * `receipts_turn_ms`: the most processor time that one iteration of a node's event loop takes while `GET /v1/receipts`
+ * lists the receipts of ten busy years. Nobody else is answered meanwhile. Signatures are checked once in the life of a
  * store, so another run measures the first list after an update from release 0.1.0, with fewer receipts.
  */
 import { createIdentity, createVerify, type Identity } from '../../../node/network/p2p/identity.ts'
@@ -32,18 +32,18 @@ async function open(store: Store): Promise<Receipts> {
   return receipts
 }
 
-/** Follows the turns of the event loop until `end`, which returns the most processor time that one took. */
-export function watchTurns(): { end: () => number } {
+/** Follows the iterations of the event loop until `end`, which returns the most processor time that one took. */
+export function watchEventLoop(): { end: () => number } {
   let most = 0
   let before = process.threadCpuUsage()
   let next: NodeJS.Immediate
-  const turn = (): void => {
+  const onIteration = (): void => {
     const now = process.threadCpuUsage()
     most = Math.max(most, now.user + now.system - before.user - before.system)
     before = now
-    next = setImmediate(turn)
+    next = setImmediate(onIteration)
   }
-  turn()
+  onIteration()
   return {
     end: () => {
       clearImmediate(next)
@@ -52,14 +52,14 @@ export function watchTurns(): { end: () => number } {
   }
 }
 
-/** Asks for all receipts, and returns the longest turn in ms. */
+/** Asks for all receipts, and returns the longest iteration of the event loop in ms. */
 async function list(receipts: Receipts, count: number): Promise<number> {
   const node: Pick<ApiContext['node'], 'receipts'> = { receipts: (query) => receipts.list(query) }
-  const turns = watchTurns()
+  const eventLoop = watchEventLoop()
   const response = await receiptRoutes({ node } as unknown as ApiContext).request('/')
   let bytes = 0
   for await (const chunk of response.body ?? []) bytes += chunk.length
-  const most = turns.end()
+  const most = eventLoop.end()
   if (bytes < count * 100) throw new Error(`received only ${bytes} bytes of receipts`)
   return most
 }

@@ -38,7 +38,7 @@ async function fill(dir: string): Promise<void> {
   await store.close()
 }
 
-/** Does what a node does from opening its store to its first turn, and returns the time. */
+/** Does what a node does from opening its store to its first transition, and returns the time. */
 async function recover(dir: string): Promise<number> {
   const hash = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
   const machine = createPeer({ self: 'me', hash, commitDigest: () => 'digest' })

@@ -16,7 +16,7 @@ const CLIENT = fileURLToPath(new URL('batch-client.ts', import.meta.url))
 const ENGINE = fileURLToPath(new URL('steps.py', import.meta.url))
 const PROMPTS = 2000
 const QUESTIONS = 8
-const TURNS = 3
+const ROUNDS = 3
 /** Before each measurement, so that no batch still makes room for those who asked before. */
 const QUIET_MS = 6000
 
@@ -40,7 +40,7 @@ export const bench: Bench = {
         return mean(reply.tookMs)
       }
       const [overClients, beside]: [number[], number[]] = [[], []]
-      for (let turn = 0; turn < TURNS; turn++) {
+      for (let round = 0; round < ROUNDS; round++) {
         const loopMs = await ask({ do: 'clients', prompts: PROMPTS } as BatchOrder)
         const batchMs = await ask({ do: 'batch', prompts: PROMPTS } as BatchOrder)
         overClients.push(batchMs / loopMs)

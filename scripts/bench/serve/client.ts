@@ -16,7 +16,7 @@ export interface Target {
 
 export type ClientOrder =
   /** Asks each target in turns, with a pause before each question, and replies with the times until the first token. */
-  | { do: 'turns'; targets: Target[]; rounds: number; chars: number; pauseMs: number }
+  | { do: 'alternate'; targets: Target[]; rounds: number; chars: number; pauseMs: number }
   /** Keeps so many streams open at the same time, each `words` long, and new ones after them until `stop`, if `isSteady`. */
   | { do: 'streams'; target: Target; count: number; words: number; pauseMs: number; isSteady: boolean }
   | { do: 'stop' }
@@ -76,7 +76,7 @@ async function ask({ url, key, model }: Target, question: object, onFirst = (): 
   return { firstMs, isWhole: text.includes(END), saysWhy: text.includes(ERROR) }
 }
 
-async function takeTurns({ targets, rounds, chars, pauseMs }: ClientOrder & { do: 'turns' }): Promise<ClientReply> {
+async function alternate({ targets, rounds, chars, pauseMs }: ClientOrder & { do: 'alternate' }): Promise<ClientReply> {
   const firstTokens = targets.map((): number[] => [])
   for (let round = 0; round < rounds; round++) {
     // No router may have seen the prompt before.
@@ -124,7 +124,7 @@ async function openStreams(order: ClientOrder & { do: 'streams' }): Promise<Clie
 async function carryOut(order: ClientOrder): Promise<ClientReply | undefined> {
   isStopped = order.do === 'stop'
   if (order.do === 'stop') return undefined
-  return order.do === 'turns' ? await takeTurns(order) : await openStreams(order)
+  return order.do === 'alternate' ? await alternate(order) : await openStreams(order)
 }
 
 if (import.meta.main) {

@@ -29,7 +29,7 @@ const TRIES = 120
 async function untilAnswers(world: ServeWorld, target: Target): Promise<void> {
   for (let tried = 1; ; tried++) {
     try {
-      await world.ask({ do: 'turns', targets: [target], rounds: 1, chars: CHARS, pauseMs: 0 })
+      await world.ask({ do: 'alternate', targets: [target], rounds: 1, chars: CHARS, pauseMs: 0 })
       return
     } catch (error) {
       if (tried === TRIES) throw error
@@ -72,7 +72,7 @@ export const bench: Bench = {
       const routers = await startRouters(world, engine, report)
       /** How much later than from the engine itself the first token comes from each of the others. */
       const measure = async (others: Target[], rounds: number, pauseMs = 0): Promise<number[]> => {
-        const order = { do: 'turns' as const, targets: [direct, ...others], rounds, chars: CHARS, pauseMs }
+        const order = { do: 'alternate' as const, targets: [direct, ...others], rounds, chars: CHARS, pauseMs }
         const [plain = 0, ...later] = ((await world.ask(order)).firstTokens ?? []).map(median)
         return later.map((ms) => ms - plain)
       }

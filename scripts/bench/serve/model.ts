@@ -36,7 +36,7 @@ export type Balancer = (
 interface Waiting {
   request: ModelRequest
   digests: string[]
-  turn: ReturnType<Load['begin']>
+  inFlight: ReturnType<Load['begin']>
   engine: ModelEngine
 }
 
@@ -111,19 +111,19 @@ export function serve(
         request
       )
       engine.freeAtMs[engine.freeAtMs.indexOf(Math.min(...engine.freeAtMs))] = doneAtMs(engine, request)
-      waiting.set(at, { request, digests, engine, turn: engine.load.begin() })
+      waiting.set(at, { request, digests, engine, inFlight: engine.load.begin() })
       if (engine.busy < SLOTS) begin(at)
       else engine.queue.push(at)
       return
     }
-    const { request, digests, engine, turn } = waiting.get(at) as Waiting
+    const { request, digests, engine, inFlight } = waiting.get(at) as Waiting
     if (kind === Event.firstToken) {
-      turn.answered()
+      inFlight.answered()
       prefixes.remember(digests, engine.id)
       kernel.after(Math.ceil((request.answerTokens / DECODE_RATE / engine.speed) * 1000), Event.ends, 0, at)
       return
     }
-    turn.end()
+    inFlight.end()
     waiting.delete(at)
     totalMs += kernel.now - request.atMs
     engine.busy -= 1

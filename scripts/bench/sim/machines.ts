@@ -2,9 +2,9 @@
  * `sim_machine_*`: speed and memory of the simulator with Swarm's own state machines, for 10,000 nodes and a job each
  * second. The speed is in events (messages, timers, journal writes, reports) for each second of CPU time, in which all
  * threads count, also V8's garbage collector. Every provider fits every job. Five events in six are an offer that
- * reaches a provider by gossip. Only one provider in 156 answers it, and the others need no turn of their machine. Half
- * of the time goes to providers that bid and work. Each run has a process of its own, so that runs do not affect each
- * other's memory.
+ * reaches a provider by gossip. Only one provider in 156 answers it, and the others need no transition of their state
+ * machine. Half of the time goes to providers that bid and work. Each run has a process of its own, so that runs do not
+ * affect each other's memory.
  */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -62,7 +62,7 @@ function scenario(everyMs: number): Scenario {
 interface Found {
   eventsPerS: number
   overLoop: number
-  turnsPerS: number
+  transitionsPerS: number
   idleBytes: number
   machineBytes: number
   violations: number
@@ -80,7 +80,7 @@ function measure(): Found {
   idle.advance(1_000)
   const idleBytes = (heap() - before) / NODES
   const rates: number[] = []
-  const counted = { events: 0, turns: 0, cpuUs: 0, violations: 0 }
+  const counted = { events: 0, transitions: 0, cpuUs: 0, violations: 0 }
   let machineBytes = 0
   for (let seed = 1; seed <= COMPILING + SEEDS; seed++) {
     const part = new MachinesPart()
@@ -89,7 +89,7 @@ function measure(): Found {
     // again.
     const began = seed === 1 ? heap() : 0
     run.advance(WARM_MS)
-    const [events, turns] = [run.events, part.turns]
+    const [events, transitions] = [run.events, part.transitions]
     // The reference loop runs between the seeds, so that a busy machine slows down both.
     const rate = loopsPerSecond()
     const cpu = process.cpuUsage()
@@ -98,7 +98,7 @@ function measure(): Found {
     if (seed > COMPILING) {
       rates.push(rate)
       counted.events += run.events - events
-      counted.turns += part.turns - turns
+      counted.transitions += part.transitions - transitions
       counted.cpuUs += user + system
     }
     if (seed === 1) machineBytes = (heap() - began) / Math.max(1, part.machines)
@@ -109,7 +109,7 @@ function measure(): Found {
   return {
     eventsPerS,
     overLoop: eventsPerS / median(rates),
-    turnsPerS: counted.turns / seconds,
+    transitionsPerS: counted.transitions / seconds,
     idleBytes,
     machineBytes,
     violations: counted.violations
@@ -131,7 +131,7 @@ export const bench: Bench = {
       if (one.violations > 0) throw new Error(`${one.violations} invariant violations`)
       found.push(one)
       report(
-        `run ${run} of ${RUNS}: ${Math.round(one.eventsPerS)} events/s, ${Math.round(one.turnsPerS)} turns/s; ` +
+        `run ${run} of ${RUNS}: ${Math.round(one.eventsPerS)} events/s, ${Math.round(one.transitionsPerS)} transitions/s; ` +
           `${Math.round(one.idleBytes)} B an idle node, ${Math.round(one.machineBytes)} B a machine that bids`
       )
     }

@@ -20,27 +20,30 @@ import type { BaselineRanks } from './baseline-ranks.ts'
 import { StealTime } from '../steal-time.ts'
 import { type BenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
 
-/** Turns differ by about 10 % on a shared host. The median of this many pairs is good to 2 or 3 %. */
+/** Time slices differ by about 10 % on a shared host. The median of this many pairs is good to 2 or 3 %. */
 const PAIRS = 60
 const PAIRS_AT_LEAST = 9
 /** Time limit for all pairs, including those that do not count. */
 const PAIRS_MS = 480_000
 /**
- * Length of a turn. It is shorter than the 5 s of Ray's health check, because Ray is frozen during the other side's
- * turns.
+ * Length of a time slice. It is shorter than the 5 s of Ray's health check, because Ray is frozen during the other
+ * side's time slices.
  */
-const TURN_MS = 2500
-/** The first steps of a turn do not count: the one that was frozen, and one that warms the caches. */
+const SLICE_MS = 2500
+/** The first steps of a time slice do not count: the one that was frozen, and one that warms the caches. */
 const SKIPPED = 2
-/** A turn counts only with this many steps. */
+/** A time slice counts only with this many steps. */
 const STEPS_AT_LEAST = 3
-/** A turn counts only with less steal time than this. Some neighbours take two thirds of the processors for seconds. */
+/**
+ * A time slice counts only with less steal time than this. Some neighbours take two thirds of the processors for
+ * seconds.
+ */
 const MAX_STEAL_TIME = 0.2
 const LIMIT_MS = 180_000
 
 /** The two processes of one side. */
 interface Side {
-  /** Times of the steps in this turn. */
+  /** Times of the steps in this time slice. */
   steps: number[]
   /** Files that freeze the side's cgroups. */
   freezers: string[]
@@ -87,15 +90,15 @@ export async function stepRatios({ world, start, hand, report }: StepsOptions): 
 }
 
 async function pairOf(first: Side, second: Side): Promise<Array<number | undefined>> {
-  return [await turn(first), await turn(second)]
+  return [await runSlice(first), await runSlice(second)]
 }
 
-/** Lets one side run for a turn and returns its median step; undefined if the turn does not count. */
-async function turn(side: Side): Promise<number | undefined> {
+/** Lets one side run for a time slice and returns its median step; undefined if the time slice does not count. */
+async function runSlice(side: Side): Promise<number | undefined> {
   side.steps.length = 0
   const host = new StealTime()
   freeze(side, false)
-  await sleep(TURN_MS)
+  await sleep(SLICE_MS)
   const steps = side.steps.slice(SKIPPED)
   freeze(side, true)
   return host.share() > MAX_STEAL_TIME || steps.length < STEPS_AT_LEAST ? undefined : median(steps)

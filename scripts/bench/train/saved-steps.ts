@@ -15,7 +15,7 @@ import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks } from '../bench-testnet.ts'
 
-const TURNS = 3
+const ROUNDS = 3
 const MEMORY_MIB = 1024
 const RUN_LIMIT_MS = 180_000
 
@@ -50,15 +50,15 @@ export const bench: Bench = {
       const workDir = join(world.folder, 'program')
       mkdirSync(workDir)
       writeFileSync(join(workDir, 'prog.py'), PROGRAM)
-      for (let turn = 1; turn <= TURNS; turn++) {
+      for (let round = 1; round <= ROUNDS; round++) {
         // The order changes, because the machine's speed does too.
-        const order = turn % 2 === 0 ? [true, false] : [false, true]
+        const order = round % 2 === 0 ? [true, false] : [false, true]
         const steps = new Map<boolean, number>()
         for (const isSaved of order) steps.set(isSaved, await meanStep(world, workDir, isSaved))
         const [saved = Number.NaN, plain = Number.NaN] = [steps.get(true), steps.get(false)]
         ratios.push(saved / plain)
         report(
-          `round ${turn} of ${TURNS}: a step takes ${(saved * 1000).toFixed(1)} ms, without checkpoint copies ${(plain * 1000).toFixed(1)} ms`
+          `round ${round} of ${ROUNDS}: a step takes ${(saved * 1000).toFixed(1)} ms, without checkpoint copies ${(plain * 1000).toFixed(1)} ms`
         )
       }
       return { saved_step_over_plain: ratios }

@@ -8,7 +8,7 @@ import type { TestMachine } from '../../../testnet/rootless/machine.ts'
 import { Site, siteMissing } from '../../../testnet/rootless/site.ts'
 import type { Bench } from '../bench.ts'
 
-const TURNS = 3
+const ROUNDS = 3
 
 const PROGRAM = `import statistics, time, torch, torch.distributed as dist
 torch.set_num_threads(1)
@@ -38,9 +38,9 @@ export const bench: Bench = {
       const user = await startPair((name) => users.user(name, { env: { SWARM_SANDBOX: 'process' } }))
       const root = await startPair((name) => roots.root(name, { env: { SWARM_MESH: 'wireguard' } }))
       const [times, ratios]: [number[], number[]] = [[], []]
-      for (let turn = 1; turn <= TURNS; turn++) {
+      for (let round = 1; round <= ROUNDS; round++) {
         const [streams, wireguard] = [await allReduceMs(user), await allReduceMs(root)]
-        report(`turn ${turn} of ${TURNS}: streams ${streams.toFixed(1)} ms, wireguard-go ${wireguard.toFixed(1)} ms`)
+        report(`round ${round} of ${ROUNDS}: streams ${streams.toFixed(1)} ms, wireguard-go ${wireguard.toFixed(1)} ms`)
         times.push(streams)
         ratios.push(streams / wireguard)
       }

@@ -15,7 +15,7 @@ export class Journal {
     this.#snapshot = machine.initial()
   }
 
-  /** Stores the durable records of one turn. */
+  /** Stores the durable records of one transition. */
   write(records: readonly PeerRecord[]): void {
     this.#records.push(...records)
     if (this.#records.length < SNAPSHOT_EVERY) return

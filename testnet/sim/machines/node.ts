@@ -1,6 +1,7 @@
 /**
  * One simulated node: the real protocol machine and its driver, on the kernel's clock. Records reach the disk a little
- * after their turn. A crash keeps what is on disk and loses the rest. A hanging node handles nothing until it resumes.
+ * after their transition. A crash keeps what is on disk and loses the rest. A hanging node handles nothing until it
+ * resumes.
  */
 import { Driver } from '../../../protocol/driver.ts'
 import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
@@ -60,7 +61,7 @@ export interface Host {
   readonly adverts: Adverts
   readonly programs: Programs
   /** Inputs that machines have handled so far. */
-  turns: number
+  transitions: number
   send(from: MachineNode, to: PeerId, body: Message, ttlMs: number): void
   /** Sends the same message to several peers. */
   sendToAll(from: MachineNode, to: readonly PeerId[], body: Message, ttlMs: number): void
@@ -255,7 +256,7 @@ export class MachineNode {
   #hears(message: Signed<Heartbeat>): boolean {
     if (this.#steady === undefined || this.#driver.isWaiting) return false
     if (!this.#steady.hears(this.#driver.state, message, this.monoMs)) return false
-    this.#countTurn()
+    this.#countTransition()
     return true
   }
 
@@ -265,15 +266,15 @@ export class MachineNode {
     const beat = this.#steady.beat(this.#driver.state, job, attempt, this.monoMs)
     if (beat === undefined) return false
     const { to, body, requester } = beat
-    this.#countTurn()
+    this.#countTransition()
     this.#host.sendToAll(this, to, body, MESSAGE_TTL_MS)
     if (requester !== undefined) this.#host.send(this, requester.to, requester.body, MESSAGE_TTL_MS)
     return true
   }
 
-  /** A turn of the machine takes a random number, also if nothing comes of it. */
-  #countTurn(): void {
-    this.#host.turns++
+  /** A transition takes a random number, even if nothing comes of it. */
+  #countTransition(): void {
+    this.#host.transitions++
     this.rng.uint32()
   }
 
@@ -285,7 +286,7 @@ export class MachineNode {
 
   /**
    * Reports new checkpoints just before the heartbeat that tells the requester. An event of its own for each would only
-   * slow the run down. The report leads to no effects, so it does not wait for earlier turns either.
+   * slow the run down. The report leads to no effects, so it does not wait for earlier transitions either.
    */
   #tellStored(lease: string): void {
     const changes = this.#host.programs.checkpointsOf(lease, this.self)
@@ -293,7 +294,7 @@ export class MachineNode {
     const { table, live } = this.#driver.state.provider
     const epoch = table.leases[lease]?.epoch
     if (epoch === undefined || changes === live.members[lease]?.stored) return
-    // Every turn takes a random number. This one has its own, so that released scenarios keep their traces.
+    // Every transition takes a random number. This one has its own, so that released scenarios keep their traces.
     this.#upToDate().step(
       { type: 'report', report: { type: 'stored', lease, epoch, changes } },
       { ...this.#moment(), rng: new SimRng(0) }
@@ -304,11 +305,12 @@ export class MachineNode {
   input(input: Input, message = 0): void {
     if (!this.isUp) return this.whenUp(() => this.input(input, message))
     const host = this.#host
-    host.turns++
+    host.transitions++
     this.#message = message
     const driver = this.#steady?.concerns(input) === false ? this.#driver : this.#upToDate()
     driver.input(input)
-    // Each turn that waits has an event of its own, also without records: so released scenarios keep their traces.
+    // Each transition that waits has an event of its own, also without records: so released scenarios keep their
+    // traces.
     if (this.#driver.isWaiting) host.wake(this, Math.max(host.kernel.now, this.#lastWriteAt))
   }
 

@@ -14,7 +14,7 @@ test('jobs find gangs, run and succeed, and all invariants hold', (t) => {
   t.is(metrics.counted('jobs_ended'), metrics.counted('jobs_completed'))
   t.is(metrics.counted('double_assignments'), 0)
   t.is(metrics.counted('suspicions'), 0)
-  t.true(part.turns > 200 * jobs)
+  t.true(part.transitions > 200 * jobs)
 })
 
 test('a match takes a few round trips, a start the time that Ray needs, and a job its work as well', (t) => {
@@ -42,7 +42,7 @@ test('a node that receives nothing does not become a machine', (t) => {
   const idle = fleet({ seed, jobs: { everyMs: 0 } })
   idle.end(10 * MINUTE)
   t.is(idle.part.machines, 0)
-  t.is(idle.part.turns, 0)
+  t.is(idle.part.transitions, 0)
   const busy = fleet({ seed, jobs: { atMs: [1_000], nodes: { least: 1, most: 1 } } })
   busy.end(MINUTE)
   t.true(busy.part.machines > 1)

@@ -55,7 +55,7 @@ export class MachinesPart implements Part, Host {
   readonly kinds = NAMES.length
   readonly kindNames = NAMES
   readonly factNames = FACTS
-  turns = 0
+  transitions = 0
   world!: World
   timers!: TimerTable
   log!: LineLog

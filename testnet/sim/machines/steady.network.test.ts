@@ -43,16 +43,16 @@ function scenario(calls: boolean): Scenario {
 for (const calls of [false, true])
   test(`a run is the same with and without the shortcut for heartbeats, ${calls ? 'with' : 'without'} calls`, (t) => {
     t.log(`seed ${seed}`)
-    const run = (notesHeartbeats: boolean): { result: ReturnType<Run['finish']>; turns: number } => {
+    const run = (notesHeartbeats: boolean): { result: ReturnType<Run['finish']>; transitions: number } => {
       const part = new MachinesPart({ notesHeartbeats })
       const made = new Run(scenario(calls), seed, { parts: [part] })
       made.advance(30 * MINUTE)
-      return { result: made.finish(), turns: part.turns }
+      return { result: made.finish(), transitions: part.transitions }
     }
     const [quick, whole] = [run(true), run(false)]
     t.is(quick.result.traceHash, whole.result.traceHash)
     t.deepEqual(quick.result.metrics, whole.result.metrics)
     t.deepEqual(quick.result.ends, whole.result.ends)
-    t.is(quick.turns, whole.turns)
+    t.is(quick.transitions, whole.transitions)
     t.true((quick.result.metrics.counters['jobs_completed'] ?? 0) > 0)
   })

@@ -66,7 +66,7 @@ test('a pool returns its objects by number and reuses numbers', (t) => {
   t.is(pool.size, 2)
 })
 
-test('forks differ by label and by turn, and the same seed gives the same forks', (t) => {
+test('forks differ by label and by transition, and the same seed gives the same forks', (t) => {
   const draws = (): number[] => {
     const rng = new SimRng(1, 2, 3)
     const [one, two] = [rng.fork('requester'), rng.fork('provider')]

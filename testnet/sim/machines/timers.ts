@@ -1,7 +1,7 @@
 /** Timers of machines in the kernel. A machine identifies a timer by text, and an event of the kernel by a number. */
 import type { LeaseKey } from '../../../protocol/effects.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
-import { timerKey } from '../../../protocol/provider/turn.ts'
+import { timerKey } from '../../../protocol/provider/transition.ts'
 import type { Kernel } from '../kernel.ts'
 
 /** The lease that a timer is for, in parts. */

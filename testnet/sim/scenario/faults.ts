@@ -61,7 +61,7 @@ function applyFault(
     }
     case 'rolling-upgrade': {
       const order = shuffled(nodes, streamOf(seed, index))
-      return changeLives(lives, order, (spans, turn) => upgraded(spans, fault, turn / nodes))
+      return changeLives(lives, order, (spans, position) => upgraded(spans, fault, position / nodes))
     }
     case 'flash-crowd':
     case 'partition':
@@ -86,10 +86,10 @@ function windowOf(from: number, forMs: number): { from: number; to: number } {
 function changeLives(
   lives: Span[][],
   chosen: readonly number[],
-  change: (spans: Span[], turn: number) => Span[]
+  change: (spans: Span[], position: number) => Span[]
 ): Span[][] {
   const next = [...lives]
-  for (const [turn, node] of chosen.entries()) next[node] = change(next[node] as Span[], turn)
+  for (const [position, node] of chosen.entries()) next[node] = change(next[node] as Span[], position)
   return next
 }
 

@@ -46,21 +46,21 @@ export function flood(graph: number[][], stream: Stream): { transmissions: numbe
 /** Share of trials in which a message reaches all nodes if each node sends it once to `fanout` random others. */
 export function infectAndDie(nodes: number, fanout: number, trials: number, stream: Stream): number {
   let complete = 0
-  // The last turn in which each node was chosen. It prevents that a sender chooses the same node twice.
+  // The last visit in which each node was chosen. It prevents that a sender chooses the same node twice.
   const chosenIn = new Int32Array(nodes).fill(-1)
   const queue = new Int32Array(nodes)
-  for (let trial = 0, turn = 0; trial < trials; trial++) {
+  for (let trial = 0, visit = 0; trial < trials; trial++) {
     const has = new Uint8Array(nodes)
     has[0] = 1
     queue[0] = 0
     let length = 1
-    for (let at = 0; at < length; at++, turn++) {
+    for (let at = 0; at < length; at++, visit++) {
       const node = queue[at] as number
-      chosenIn[node] = turn
+      chosenIn[node] = visit
       for (let chosen = 0; chosen < fanout; ) {
         const other = stream.below(nodes)
-        if (chosenIn[other] === turn) continue
-        chosenIn[other] = turn
+        if (chosenIn[other] === visit) continue
+        chosenIn[other] = visit
         chosen++
         if (has[other] === 1) continue
         has[other] = 1

@@ -15,7 +15,7 @@ const MARGIN = 20
 /** Browsers limit how high a page can be. */
 const MOST_LINES = 1_000_000
 /** Reading and searching give way to others after this time. */
-const TURN_MS = 10
+const SLICE_MS = 10
 
 export function Log({ view }: { view: JobView }): JSX.Element | null {
   const { lines, error } = useLog(view)
@@ -80,9 +80,9 @@ function useLog({ job, phase }: JobView): { lines: { current: LogLines; version:
         for (let part = await reader?.read(); part?.value !== undefined; part = await reader?.read()) {
           offset.current += part.value.length
           lines.current.add(decoder.current.decode(part.value, { stream: true }))
-          if (performance.now() - since < TURN_MS) continue
+          if (performance.now() - since < SLICE_MS) continue
           setVersion(offset.current)
-          await nextTurn()
+          await yieldToEventLoop()
           since = performance.now()
         }
         setVersion(offset.current)
@@ -98,7 +98,7 @@ function useLog({ job, phase }: JobView): { lines: { current: LogLines; version:
   return { lines: { current: lines.current, version }, error }
 }
 
-async function nextTurn(): Promise<void> {
+async function yieldToEventLoop(): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve))
 }
 
@@ -112,8 +112,8 @@ function useSearch(log: LogLines, version: number, text: string): readonly numbe
       let since = performance.now()
       for (const some of log.find(text)) {
         for (const number of some) all.push(number)
-        if (performance.now() - since < TURN_MS) continue
-        await nextTurn()
+        if (performance.now() - since < SLICE_MS) continue
+        await yieldToEventLoop()
         if (isOver) return
         since = performance.now()
       }

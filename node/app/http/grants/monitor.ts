@@ -12,7 +12,7 @@ import {
 } from '../../../machine/privileged/monitor/grants/grant.ts'
 import { unreachable } from '../unix-fetch.ts'
 
-/** Requests take turns, and one may have to check a large directory on NFS. */
+/** Requests are queued, and one may have to check a large directory on NFS. */
 const ANSWER_MS = 300_000
 
 /** Resolves with all grants. @throws GrantError, NodeUnreachableError */

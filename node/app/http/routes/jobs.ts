@@ -1,5 +1,5 @@
 /** Routes below `/v1/jobs`: the jobs that this node requested. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { HttpBindings } from '@hono/node-server'
 import { Hono } from 'hono'
 import type { TypedResponse } from 'hono/types'
@@ -184,7 +184,7 @@ async function* pageText({ jobs, ...rest }: GroupedPage): AsyncGenerator<string>
   for (let at = 0; at < jobs.length; at += JOBS_PER_WRITE) {
     const texts = jobs.slice(at, at + JOBS_PER_WRITE).map((job) => JSON.stringify(job))
     yield `${at === 0 ? '{"jobs":[' : ','}${texts.join()}`
-    await nextTurn()
+    await yieldToEventLoop()
   }
   const fields = JSON.stringify(rest).slice(1, -1)
   yield `]${fields === '' ? '' : `,${fields}`}}`

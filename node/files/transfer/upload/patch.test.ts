@@ -213,5 +213,5 @@ test('a password is found in a file that was checked before, also with the same 
   write('anna-k3jd82hs')
   t.is((await pack()).uploadWarnings, undefined)
   write('anna:k3jd82hs')
-  for (let turn = 0; turn < 2; turn++) t.regex((await pack()).uploadWarnings?.[0] ?? '', /has a password in a URL/)
+  for (let round = 0; round < 2; round++) t.regex((await pack()).uploadWarnings?.[0] ?? '', /has a password in a URL/)
 })

@@ -24,8 +24,8 @@ export class BuildQueue {
   }
 
   /**
-   * Does `work` when it is its turn. If `signal` aborts before, rejects with its reason. After that, `work` has to
-   * watch the signal itself.
+   * Does `work` after the work that is queued. If `signal` aborts before, rejects with its reason. After that, `work`
+   * has to watch the signal itself.
    * @param onWait called once if others come first
    */
   async run<T>(key: string, work: () => Promise<T>, signal: AbortSignal, onWait: () => void): Promise<T> {

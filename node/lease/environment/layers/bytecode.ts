@@ -98,7 +98,7 @@ export class Bytecode {
     const key = index.uncompiledKeyOf(lock)
     if (stopping.aborted || this.#failed.has(lock) || (await index.stamp(key)) === undefined) return
     try {
-      if ((await index.stamp(index.keyOf(lock))) === undefined) await this.#compileInTurn(lock, emit)
+      if ((await index.stamp(index.keyOf(lock))) === undefined) await this.#queueCompilation(lock, emit)
     } catch (error) {
       // It could never get its bytecode, so the next job installs it again.
       if (error instanceof LostPackagesError) await this.#removeUnlessUsed(key, async () => true)
@@ -117,7 +117,7 @@ export class Bytecode {
     await rm(doomed, { recursive: true, force: true })
   }
 
-  async #compileInTurn(lock: Digest, emit: EmitStep): Promise<void> {
+  async #queueCompilation(lock: Digest, emit: EmitStep): Promise<void> {
     const { index, stopping } = this.#options
     const key = index.uncompiledKeyOf(lock)
     const removed = new AbortController()

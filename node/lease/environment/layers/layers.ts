@@ -161,7 +161,7 @@ export class Layers {
     try {
       const wasBuilt = (await this.#index.stampOf(lock)) !== undefined
       const build = (ended: AbortSignal): Promise<void> =>
-        this.#timer.run('build', emit, ended, async () => await this.#buildInTurn(lock, want, emit, ended))
+        this.#timer.run('build', emit, ended, async () => await this.#queueBuild(lock, want, emit, ended))
       if (!wasBuilt) await this.#building.join(lock, build, signal)
       const { key = this.#index.keyOf(lock), replacesRayPackages = false } = (await this.#index.stampOf(lock)) ?? {}
       await this.#unmark(marks.filter((_, at) => this.#index.keysOf(lock)[at] !== key))
@@ -195,8 +195,8 @@ export class Layers {
     for (const mark of marks) await this.#index.unmark(mark)
   }
 
-  /** Builds an environment when it is its turn. If another process builds the same one, waits for that. */
-  async #buildInTurn(lock: Digest, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
+  /** Queues the build of an environment. If another process builds the same one, waits for that. */
+  async #queueBuild(lock: Digest, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
     const key = this.#index.keyOf(lock)
     const signal = AbortSignal.any([this.#stopping.signal, ended])
     const onWait = (reason: string): void => emit('environment:waiting', { reason })

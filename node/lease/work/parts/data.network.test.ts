@@ -159,7 +159,7 @@ test('all names and sizes are there before any byte, and a file that a program o
   await emitted('data:complete')
   const fileAt = source.asked.map((index) => set.sealed.chunks[index]!.file)
   t.true(fileAt.lastIndexOf(4) < fileAt.indexOf(2), `asked for in this order: ${fileAt.join(' ')}`)
-  await turns(() => gate.end === 'open')
+  await yieldUntil(() => gate.end === 'open')
   t.deepEqual((await readdir(folder)).sort(), ['.complete', ...Object.keys(FIVE)])
 })
 
@@ -169,7 +169,7 @@ test('where programs cannot wait for a file, they start once the whole set is th
   begin([datasetOf(set)], new GatedSource('requester', set, async () => await open.promise))
   let isReady = false
   const ready = data.ready(() => {}).then(() => (isReady = true))
-  await turns(() => events.some(({ event }) => event === 'data:no-gate'))
+  await yieldUntil(() => events.some(({ event }) => event === 'data:no-gate'))
   t.false(isReady)
   t.deepEqual(await readdir(data.folder), [])
   open.resolve()
@@ -186,7 +186,7 @@ test('if the gate breaks, the lease fails for a reason of this provider; a stop 
   gate.events?.onBroken()
   t.is(dataCause(failures[0]!), EndCause.preparing)
   data.endWaits(0)
-  await turns(() => gate.end === 'refused')
+  await yieldUntil(() => gate.end === 'refused')
   t.pass()
 })
 
@@ -196,13 +196,13 @@ test('if the requester is away, the download goes on later and fetches only what
   const requester = { isAway: true, asks: 0 }
   const source = new GatedSource('requester', set, async (index) => {
     if (!requester.isAway || index === 0) return
-    await turns(() => (data.progress()[0]?.haveBytes ?? 0) > 0)
+    await yieldUntil(() => (data.progress()[0]?.haveBytes ?? 0) > 0)
     requester.asks += 1
     throw new BlobError(BlobErrorCode.cut, 'requester: the connection broke')
   })
   begin([datasetOf(set)], source)
   const waiting = served(t, data, '/data/corpus/deep/er/b.bin')
-  await turns(() => requester.asks > 6)
+  await yieldUntil(() => requester.asks > 6)
   requester.isAway = false
   t.is(await waiting, 200)
   await emitted('data:complete')
@@ -332,7 +332,7 @@ test('a stop ends downloads without a failure, and allows the cache to remove th
   const source = new GatedSource('requester', set, () => new Promise(() => {}))
   begin([datasetOf(set)], source)
   const waiting = served(t, data, '/data/corpus/a.bin')
-  await turns(() => source.asked.length > 0)
+  await yieldUntil(() => source.asked.length > 0)
   t.false(await cache.remove(set.sealed.digest), 'held')
   await data.stop()
   t.is(await waiting, 502)
@@ -359,6 +359,6 @@ async function served(t: ExecutionContext, data: LeaseData, path: string, onArri
 }
 
 /** Lets the event loop run until a condition holds. */
-async function turns(isDone: () => boolean): Promise<void> {
+async function yieldUntil(isDone: () => boolean): Promise<void> {
   while (!isDone()) await new Promise((resolve) => void setImmediate(resolve))
 }

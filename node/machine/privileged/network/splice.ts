@@ -29,7 +29,10 @@ export function splice(socket: Socket, stream: Duplex): void {
   else socket.prependOnceListener('end', end)
 }
 
-/** TLS delivers 16 KiB at a time. The rest of what has arrived in this turn is written with one system call. */
+/**
+ * TLS delivers 16 KiB at a time. The rest of what has arrived in this event loop iteration is written with one system
+ * call.
+ */
 function batchWrites(socket: Socket): void {
   if (socket.writableCorked > 0) return
   socket.cork()

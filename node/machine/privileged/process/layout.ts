@@ -74,7 +74,10 @@ export class Layout {
     symlinkSync(shmOf(this.root), shm)
   }
 
-  /** Landlock's rules cannot grow, so a layer comes as a clone. The node's own disk is the likeliest to allow hard links. */
+  /**
+   * Landlock's rules cannot grow, so a layer comes as a clone. The node's own disk is the likeliest to allow hard
+   * links.
+   */
   makeLayerFolder(): void {
     if (this.uid !== undefined) return void this.folder('layer')
     const folder = join(this.#shared.traces.folderOf(this.#name), 'layer')

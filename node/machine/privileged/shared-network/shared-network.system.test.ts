@@ -37,16 +37,16 @@ print(outcome(lambda: socket(AF_INET, SOCK_DGRAM).sendto(b"x" * 70000, (A, 0))))
 
 test(`a reset right after data never arrives as a clean end ${NEEDS}`, async (t) => {
   const [a, b] = await pair(t)
-  const turns = (open: string, resets: number): string => `
+  const rounds = (open: string, resets: number): string => `
 seen = set()
-for turn in range(100):
+for attempt in range(100):
     c = ${open}
-    if turn % 2 == ${resets}: c.recv(1); c.send(b"part"); reset(c)
+    if attempt % 2 == ${resets}: c.recv(1); c.send(b"part"); reset(c)
     else: c.send(b"?"); seen.add(read(c))
 print(seen)`
-  const server = python(t, a, `s = create_server((A, 80)); print("ready")${turns('s.accept()[0]', 0)}`)
+  const server = python(t, a, `s = create_server((A, 80)); print("ready")${rounds('s.accept()[0]', 0)}`)
   await server.line()
-  t.is(await python(t, b, turns('create_connection((A, 80))', 1)).line(), "{'ECONNRESET'}")
+  t.is(await python(t, b, rounds('create_connection((A, 80))', 1)).line(), "{'ECONNRESET'}")
   t.is(await server.line(), "{'ECONNRESET'}")
 })
 

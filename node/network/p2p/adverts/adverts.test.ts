@@ -56,7 +56,7 @@ function setUp(
 async function minutes(count: number): Promise<void> {
   for (let minute = 0; minute < count; minute++) {
     mock.timers.tick(MINUTE_MS)
-    for (let turn = 0; turn < 50; turn++) await Promise.resolve()
+    for (let tick = 0; tick < 50; tick++) await Promise.resolve()
   }
 }
 

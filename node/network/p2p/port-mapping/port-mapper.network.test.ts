@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { Endpoint } from '../../../../protocol/messages/messages.ts'
 import { natPmpRouter, OUTSIDE, type Table, upnpRouter } from './_routers.ts'
@@ -33,7 +33,7 @@ async function opened(mapper: PortMapper, protocol: Protocol, port: number): Pro
 /** Stops the mapper, and resolves once the router forwards `left` ports. `stop` does not wait for a busy host either. */
 async function stopped(mapper: PortMapper, table: Table, left = 0): Promise<void> {
   await mapper.stop()
-  while (table.size > left) await turn()
+  while (table.size > left) await yieldToEventLoop()
 }
 
 test('a router with NAT-PMP forwards a port until the node stops, also if it loses a request', async (t) => {
@@ -43,7 +43,7 @@ test('a router with NAT-PMP forwards a port until the node stops, also if it los
   t.deepEqual([...table], [['udp 51820', '127.0.0.1:51820']])
   t.like(mapper.view, { state: 'works', method: 'NAT-PMP', externalAddress: OUTSIDE })
   await stopped(mapper, table)
-  while (existsSync(file)) await turn()
+  while (existsSync(file)) await yieldToEventLoop()
   t.is(mapper.endpoint('udp', 51_820), undefined)
 })
 

@@ -114,8 +114,8 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
         .filter(({ protocols }) => protocols.includes(HOP_PROTOCOL))
         .map((peer) => ('multiaddr' in peer ? peer.multiaddr : addressOf(peer))),
     /**
-     * The endpoints of STUN servers (`node/network/paths/stun-client.ts`). Release 0.1.0 has none, and its silence would
-     * look like blocked UDP. Its nodes are recognized by their lack of the circuit relay's stop protocol.
+     * The endpoints of STUN servers (`node/network/paths/stun-client.ts`). Release 0.1.0 has none, and its silence
+     * would look like blocked UDP. Its nodes are recognized by their lack of the circuit relay's stop protocol.
      */
     stunServers: () =>
       list()

@@ -8,10 +8,10 @@ function replicas(...delaysMs: Array<number | undefined>) {
     const load = new Load(() => clock.ms)
     if (delayMs === undefined) return { id, load }
     const startedAt = clock.ms
-    const turn = load.begin()
+    const inFlight = load.begin()
     clock.ms += delayMs
-    turn.answered()
-    turn.end()
+    inFlight.answered()
+    inFlight.end()
     clock.ms = startedAt
     return { id, load }
   })
@@ -42,10 +42,10 @@ test('a replica that has not answered yet gets its share and not everything', (t
 test('a slow answer counts at once, and is forgotten with time', (t) => {
   const { all, clock } = replicas(100, 100)
   const [first] = all
-  const turn = first!.load.begin()
+  const inFlight = first!.load.begin()
   clock.ms += 8000
-  turn.answered()
-  turn.end()
+  inFlight.answered()
+  inFlight.end()
   t.true(first!.load.delayMs! >= 8000)
   t.is(quickest(all, undefined, 256)?.id, 1)
   clock.ms += 20_000
@@ -56,10 +56,10 @@ test('the delay that people see stays while nobody asks', (t) => {
   const clock = { ms: 0 }
   const load = new Load(() => clock.ms)
   t.is(load.meanDelayMs, undefined)
-  const turn = load.begin()
+  const inFlight = load.begin()
   clock.ms += 500
-  turn.answered()
-  turn.end()
+  inFlight.answered()
+  inFlight.end()
   clock.ms += 3_600_000
   t.is(load.meanDelayMs, 500)
 })
@@ -76,12 +76,12 @@ test('a replica that stopped answering gets no more requests, however quick it w
 test('a replica whose answers take long gets fewer requests, however soon they begin', (t) => {
   const { all, clock } = replicas(undefined, undefined)
   for (let i = 0; i < 2; i++) {
-    const turns = all.map(({ load }) => load.begin())
-    for (const turn of turns) turn.answered()
+    const requests = all.map(({ load }) => load.begin())
+    for (const inFlight of requests) inFlight.answered()
     clock.ms += 1000
-    turns[0]!.end()
+    requests[0]!.end()
     clock.ms += 3000
-    turns[1]!.end()
+    requests[1]!.end()
   }
   const counts = [0, 0]
   for (let i = 0; i < 10; i++) {
@@ -96,10 +96,10 @@ test('a slow first answer does not keep the second request away', (t) => {
   const { all, clock } = replicas(undefined, undefined)
   const took = [60_000, 1000, 1000]
   for (const [at, tookMs] of took.entries()) {
-    const turn = all[Math.min(at, 1)]!.load.begin()
-    turn.answered()
+    const inFlight = all[Math.min(at, 1)]!.load.begin()
+    inFlight.answered()
     clock.ms += tookMs
-    turn.end()
+    inFlight.end()
   }
   all[1]!.load.begin()
   t.is(quickest(all, undefined, 256)?.id, 0)
@@ -109,10 +109,10 @@ test('one long answer among twenty does not make a replica look slow', (t) => {
   const { all, clock } = replicas(undefined)
   const { load } = all[0]!
   for (const tookMs of [...Array.from({ length: 20 }, () => 1000), 10_000]) {
-    const turn = load.begin()
-    turn.answered()
+    const inFlight = load.begin()
+    inFlight.answered()
     clock.ms += tookMs
-    turn.end()
+    inFlight.end()
   }
   t.true(load.durationMs! < 1500, String(load.durationMs))
 })

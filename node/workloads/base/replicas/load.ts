@@ -5,8 +5,8 @@ const HALF_LIFE_MS = 10_000
 /** Weight of earlier answers when a quicker one comes. A slower one counts at once. */
 const MEMORY = 0.7
 /**
- * Weight of a request's whole time in their mean, once there have been enough. It is small because short and long answers take
- * turns, and a long one does not mean that the replica is slow.
+ * Weight of a request's whole time in their mean, once there have been enough. It is small because short and long
+ * answers alternate, and a long one does not mean that the replica is slow.
  */
 const TIME_WEIGHT = 0.05
 /** After so many mean times without an end, half of the mean is forgotten. */
@@ -14,8 +14,8 @@ const TIMES_PER_HALF_LIFE = 10
 /** The time of a replica while no replica has answered yet. Only requests under way count then. */
 const UNKNOWN_MS = 1
 
-/** A request that a replica has. */
-export interface Turn {
+/** A request that a replica is processing. */
+export interface InFlightRequest {
   /** The first byte of the answer has come. */
   answered: () => void
   /** The request is over, in whatever way. Later calls do nothing. */
@@ -33,7 +33,7 @@ export class Load {
   #countedAt: number
   #takenAt: number
   /** When each request came that waits for its answer, the oldest first. */
-  readonly #waiting = new Map<Turn, number>()
+  readonly #waiting = new Map<InFlightRequest, number>()
   #delayMs: number | undefined
   #changedAt = 0
   #meanDelayMs: number | undefined
@@ -101,26 +101,26 @@ export class Load {
     return this.#now() - oldest
   }
 
-  begin(): Turn {
+  begin(): InFlightRequest {
     const startedAt = this.#now()
     let [isAnswered, isOver] = [false, false]
     this.#count(1)
-    const turn: Turn = {
+    const inFlight: InFlightRequest = {
       answered: () => {
         isAnswered = true
-        this.#waiting.delete(turn)
+        this.#waiting.delete(inFlight)
         this.#answered(this.#now() - startedAt)
       },
       end: () => {
         if (isOver) return
         isOver = true
-        this.#waiting.delete(turn)
+        this.#waiting.delete(inFlight)
         this.#count(-1)
         if (isAnswered) this.#ended(this.#now() - startedAt)
       }
     }
-    this.#waiting.set(turn, startedAt)
-    return turn
+    this.#waiting.set(inFlight, startedAt)
+    return inFlight
   }
 
   #answered(tookMs: number): void {

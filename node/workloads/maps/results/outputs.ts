@@ -103,7 +103,7 @@ export class Outputs {
     await this.arrange()
   }
 
-  /** Brings the outputs in order whose turn it is. Those that arrived one after the other are copied at once. */
+  /** Appends the outputs that are next in order. Those that arrived one after the other are copied at once. */
   async arrange(): Promise<void> {
     let [from, to] = [0, 0]
     let next = this.#next

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import { setUp } from '../_maps.ts'
 
-test('the end of a turn of the loop does not replace the result that a thread is sending', async (t) => {
+test('the end of an iteration of the loop does not replace the result that a thread is sending', async (t) => {
   const { write, begin, ended, output } = setUp(t)
   write({
     'main.py': `

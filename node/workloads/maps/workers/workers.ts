@@ -10,7 +10,7 @@ import { isDirect } from '../../../network/direct.ts'
 import { knownJob } from '../../base/program-job.ts'
 import { withoutDefaultVolume } from '../../../lease/volumes/spec.ts'
 import { waitingText } from '../../base/waiting-text.ts'
-import type { Turn } from '../../base/replicas/load.ts'
+import type { InFlightRequest } from '../../base/replicas/load.ts'
 import type { Replica, ReplicaNode } from '../../base/replicas/replica.ts'
 import { ReplicaSet } from '../../base/replicas/replica-set.ts'
 import type { ReplicaSetSetup } from '../../base/replicas/plan.ts'
@@ -76,7 +76,7 @@ interface Linked {
   over: AbortController
   done: number
   /** Keeps the job from being ended while it has pieces. */
-  turn: Turn | undefined
+  inFlight: InFlightRequest | undefined
 }
 
 export class Workers {
@@ -242,7 +242,7 @@ export class Workers {
         linked.done += answers.filter(({ exit }) => exit === 0).length
       }
     })
-    const linked: Linked = { link, replica, provider, over, done: 0, turn: undefined }
+    const linked: Linked = { link, replica, provider, over, done: 0, inFlight: undefined }
     this.#linked.set(replica.id, linked)
     this.#started.add(replica.id)
     void link.follow()
@@ -274,10 +274,10 @@ export class Workers {
   }
 
   /** @param fault why the piece that it has first may be to blame */
-  #unlink({ link, replica, provider, over, turn }: Linked, fault?: string): void {
+  #unlink({ link, replica, provider, over, inFlight }: Linked, fault?: string): void {
     link.noteLoss()
     over.abort()
-    turn?.end()
+    inFlight?.end()
     this.#linked.delete(replica.id)
     const { node, dispatcher, onLost } = this.#options
     const piece = dispatcher.leave(
@@ -289,10 +289,10 @@ export class Workers {
 
   #keep(linked: Linked): void {
     const isBusy = this.#options.dispatcher.has(linked.replica.id).length > 0
-    if (isBusy) linked.turn ??= linked.replica.load.begin()
+    if (isBusy) linked.inFlight ??= linked.replica.load.begin()
     else {
-      linked.turn?.end()
-      linked.turn = undefined
+      linked.inFlight?.end()
+      linked.inFlight = undefined
     }
   }
 }

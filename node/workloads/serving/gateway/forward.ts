@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { breakOff, pass, type Passed } from './answer.ts'
 import { type Refusal, refuse } from '../../base/api-errors.ts'
 import { type Asked, isFull } from '../../base/replicas/connections.ts'
-import { quickest, type Turn } from '../../base/replicas/load.ts'
+import { quickest, type InFlightRequest } from '../../base/replicas/load.ts'
 import type { Backend, Limits } from './backend.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
@@ -41,7 +41,7 @@ const MAX_WAIT_MS = 9 * 60_000
 /** A place at a replica, or none because there is no further one to ask. */
 interface Place {
   backend?: Backend
-  turn?: Turn
+  inFlight?: InFlightRequest
   /** Whether others could be asked after this one. */
   hasOthers?: boolean
 }
@@ -62,15 +62,15 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
     const knowing = left.find(({ id }) => id === known)
     const { maxRequests, parallelRequests } = backends.limits()
     const backend = quickest(left, knowing, Math.min(maxRequests, parallelRequests))
-    return backend && { backend, turn: backend.load.begin(), hasOthers: left.length > 1 }
+    return backend && { backend, inFlight: backend.load.begin(), hasOthers: left.length > 1 }
   }
   const leave = queue.enter(key)
   try {
     for (;;) {
       const place = take() ?? (await waitFor(take, backends, asked))
       if (place === undefined || 'status' in place) return giveUp(res, signal, place ?? busy(backends))
-      const { backend, turn, hasOthers = false } = place
-      if (backend === undefined || turn === undefined) {
+      const { backend, inFlight, hasOthers = false } = place
+      if (backend === undefined || inFlight === undefined) {
         refusal ??= backends.ready().length === 0 ? await backends.hold(signal) : busy(backends)
         if (refusal === undefined) continue
         return giveUp(res, signal, refusal)
@@ -89,7 +89,7 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
         setImmediate(() => backends.prefixes.remember(digests(), backend.id))
         // A replica that refuses at once would look quick, and get more and more of the requests.
         const isRefusal = (answer.statusCode ?? 0) >= 400
-        const onFirst = isRefusal ? (): void => {} : turn.answered
+        const onFirst = isRefusal ? (): void => {} : inFlight.answered
         await pass(answer, res, asked, onFirst, async () => await backend.isThere())
         return true
       } catch (error) {
@@ -106,7 +106,7 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
         backend.failed(error)
         refusal = { status: 502, code: 'replica_failed', message: `no replica responded; the last one: ${message}` }
       } finally {
-        turn.end()
+        inFlight.end()
         backends.spare.went(backend)
         queue.next()
       }

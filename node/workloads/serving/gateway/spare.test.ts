@@ -31,7 +31,7 @@ test('a batch gets further replicas if they work much longer than they take to s
   t.is(spare.replicas(1000), 0)
 })
 
-test('where people always ask, a line still gets its turn after a minute, and keeps it', async (t) => {
+test('where people always ask, a line still gets a slot after a minute, and keeps it', async (t) => {
   const { clock, backend, spare, place } = setUp(t)
   backend.load.begin()
   spare.came(backend)

@@ -23,7 +23,7 @@ export class Answers {
   readonly #channel: Handle
   #lastHandle = 0
 
-  /** @param child spawned in this turn of the event loop, so that nothing has been read from it */
+  /** @param child spawned in this iteration of the event loop, so that nothing has been read from it */
   constructor(child: ChildProcess) {
     const key = Object.getOwnPropertySymbols(child).find(({ description }) => description === 'kChannelHandle')
     if (key === undefined) {

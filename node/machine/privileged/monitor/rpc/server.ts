@@ -26,7 +26,7 @@ export interface VerbServer {
 
 /**
  * Kills a node that sends anything but requests.
- * @param child spawned with `NODE_STDIO` in this turn of the event loop
+ * @param child spawned with `NODE_STDIO` in this iteration of the event loop
  */
 export function serveVerbs(child: ChildProcess, options: PrivilegedOptions): VerbServer {
   const answers = new Answers(child)

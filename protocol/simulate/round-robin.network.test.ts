@@ -41,10 +41,10 @@ function run(seed: number, letters: string, providers = 1): { order: string; log
 
 const ORDERS: Array<[title: string, submitted: string, providers: number, started: string]> = [
   ["one friend's four jobs delay another's first by one job", 'aaaab', 1, 'abaaa'],
-  ['three friends take turns', 'aaaabbbcc', 1, 'abcabcaba'],
+  ['three friends are served round robin', 'aaaabbbcc', 1, 'abcabcaba'],
   ["a map's many workers do not starve a latecomer", 'aaaaaaaaaaaabb', 1, 'ababaaaaaaaaaa'],
-  ['jobs on two providers take turns', 'AAAAB', 2, 'ABAAA'],
-  ['a job on one provider gets its turn between jobs on two', 'AAAAb', 2, 'AbAAA']
+  ['jobs on two providers are served round robin', 'AAAAB', 2, 'ABAAA'],
+  ['a job on one provider is served between jobs on two', 'AAAAb', 2, 'AbAAA']
 ]
 
 for (const [title, submitted, providers, started] of ORDERS)

@@ -1,14 +1,14 @@
 /**
  * Round robin among friends, and among the members of a private network (README, section 5.1). Whoever was served
- * least recently goes next, so one person's many jobs delay another's first job by one turn at most.
+ * least recently goes next, so one person's many jobs delay another's first job by one job at most.
  */
 import type { PeerId } from '../../messages/messages.ts'
 import { ownValue } from '../../own-value.ts'
 import type { Waiting } from '../queue-state.ts'
 import type { ProviderLive } from '../state.ts'
-import type { Turn } from '../turn.ts'
+import type { Transition } from '../transition.ts'
 
-/** How many people's last turns are remembered. One who is forgotten counts as never served. */
+/** How many of the people who were served are remembered. One who is forgotten counts as never served. */
 const MAX_SERVED = 1_024
 
 /** The classes whose order is known in advance, in the order in which they are served. */
@@ -25,7 +25,7 @@ export function circleOf({ settings, isPrivate }: ProviderLive, self: PeerId, re
   return isPrivate === true ? 'member' : undefined
 }
 
-/** All machines of a friend share one turn. */
+/** All machines of a friend share one place in the round robin. */
 function personOf({ settings }: ProviderLive, requester: PeerId): string {
   const name = ownValue(settings?.friendNames, requester)
   return name === undefined ? requester : `friend ${name}`
@@ -35,25 +35,25 @@ function personOf({ settings }: ProviderLive, requester: PeerId): string {
  * Sends a requester to the back of its circle. A reservation counts even if it is not claimed, or a job that cannot
  * start would be first forever.
  */
-export function takeTurn(turn: Turn, requester: PeerId): void {
-  const { live } = turn.state
-  const circle = circleOf(live, turn.options.self, requester)
-  if (turn.options.edition !== 2 || circle === undefined || circle === 'own') return
+export function markServed(transition: Transition, requester: PeerId): void {
+  const { live } = transition.state
+  const circle = circleOf(live, transition.options.self, requester)
+  if (transition.options.edition !== 2 || circle === undefined || circle === 'own') return
   const { served = [] } = live
   const person = personOf(live, requester)
   if (served.at(-1) === person) return
-  turn.updateLive({ served: [...served.filter((each) => each !== person), person].slice(-MAX_SERVED) })
+  transition.updateLive({ served: [...served.filter((each) => each !== person), person].slice(-MAX_SERVED) })
 }
 
 /** Negative if `a` is served before `b`, which is in the same circle. */
-export function compareTurns(live: ProviderLive, a: Queued, b: Queued): number {
+export function compareRoundRobin(live: ProviderLive, a: Queued, b: Queued): number {
   const { served = [] } = live
-  const lastTurn = ({ requester }: Queued): number => served.indexOf(personOf(live, requester))
-  return lastTurn(a) - lastTurn(b) || a.sinceMono - b.sinceMono
+  const lastServed = ({ requester }: Queued): number => served.indexOf(personOf(live, requester))
+  return lastServed(a) - lastServed(b) || a.sinceMono - b.sinceMono
 }
 
 /** The jobs of the owner, friends and members, in the order in which they are served if no other job arrives. */
-export function inTurns(live: ProviderLive, self: PeerId, waiting: readonly Waiting[]): Waiting[] {
+export function inServingOrder(live: ProviderLive, self: PeerId, waiting: readonly Waiting[]): Waiting[] {
   const byCircle = Map.groupBy(waiting, ({ requester }) => circleOf(live, self, requester))
   return CIRCLES.flatMap((circle) => roundRobin(live, byCircle.get(circle) ?? []))
 }
@@ -62,7 +62,7 @@ function roundRobin(live: ProviderLive, waiting: readonly Waiting[]): Waiting[] 
   const oldestFirst = waiting.toSorted((a, b) => a.sinceMono - b.sinceMono)
   const people = [...Map.groupBy(oldestFirst, ({ requester }) => personOf(live, requester)).values()]
   return people
-    .sort(([a], [b]) => compareTurns(live, a as Waiting, b as Waiting))
+    .sort(([a], [b]) => compareRoundRobin(live, a as Waiting, b as Waiting))
     .flatMap((jobs) => jobs.map((entry, round) => ({ entry, round })))
     .sort((a, b) => a.round - b.round)
     .map(({ entry }) => entry)

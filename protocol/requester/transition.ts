@@ -1,4 +1,4 @@
-/** One turn of the requester's state machine. */
+/** One transition of the requester's state machine. */
 import { MESSAGE_TTL_MS, OFFER_TTL_MS } from '../limits.ts'
 import type { Effect, SwarmEvent } from '../effects.ts'
 import type { Moment } from '../state-machine.ts'
@@ -14,12 +14,12 @@ import { phaseMs, STATE_SPANS, STATE_TIMERS, type TimerName, timerKey } from './
 import type { RequesterRecord } from './records.ts'
 import { type JobLive, liveOf, rulesOf, type RequesterState } from './state.ts'
 
-/** Collects the records and effects of a turn. `state` always includes the records so far. */
-export class Turn {
+/** Collects the records and effects of a transition. `state` always includes the records so far. */
+export class Transition {
   state: RequesterState
   readonly at: Moment
   readonly context: RequesterContext
-  /** The ledger before this turn. */
+  /** The ledger before this transition. */
   readonly reputation: Ledger
   readonly records: RequesterRecord[] = []
   readonly effects: Effect[] = []
@@ -34,7 +34,7 @@ export class Turn {
   /** The job, which must exist: callers check this first. */
   job(id: JobId): Job {
     const job = this.state.jobs[id]
-    if (job === undefined) throw new Error(`no job ${id} in this turn`)
+    if (job === undefined) throw new Error(`no job ${id} in this transition`)
     return job
   }
 

@@ -1,11 +1,11 @@
-/** One turn of a pool's state machine. */
+/** One transition of a pool's state machine. */
 import type { PeerId } from '../messages/messages.ts'
 import { type Demand, isHeard, nextBackoff, type PoolState, type Slot, type SlotUse, useOf } from './state.ts'
 import type { PoolAction, PoolPolicy, PoolView } from './types.ts'
 
 const MAX_FAILURE_BACKOFF_MS = 300_000
 
-export class PoolTurn {
+export class PoolTransition {
   state: PoolState
   readonly policy: PoolPolicy
   readonly nowMono: number

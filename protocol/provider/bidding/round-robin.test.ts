@@ -30,12 +30,12 @@ function calls(bench: Bench): string[] {
   return called
 }
 
-test('the machines of one friend share a turn', (t) => {
+test('the machines of one friend share one place in the round robin', (t) => {
   const bench = busy({ ...FRIENDLY, friendNames: { anna: 'anna', laptop: 'anna', ben: 'ben' } })
   t.deepEqual(calls(queue(bench, ['anna', 'laptop', 'ben', 'ben'])), ['anna', 'ben', 'laptop', 'ben'])
 })
 
-test('members of a private network take turns, after the owner and friends', (t) => {
+test('members of a private network are served round robin, after the owner and friends', (t) => {
   const bench = busy()
   bench.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true })
   queue(bench, ['m1', 'm1', 'm1', 'm2', 'm2', 'ben', alice])

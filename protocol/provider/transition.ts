@@ -1,4 +1,4 @@
-/** One turn of the provider's state machine. Records are applied immediately, so later steps see their effect. */
+/** One transition of the provider's state machine. Records are applied immediately, so later code sees their effect. */
 import { MESSAGE_TTL_MS } from '../limits.ts'
 import type { Effect, LeaseKey } from '../effects.ts'
 import type { Moment, PeerOptions } from '../state-machine.ts'
@@ -12,15 +12,15 @@ import { INITIAL_MEMBER_STATE } from './state.ts'
 
 type Subject = Pick<LeaseRow | Gang, 'job' | 'attempt' | 'epoch' | 'trace'> & Partial<Pick<LeaseRow, 'grant'>>
 
-interface TurnContext {
-  /** The ledger before this turn. */
+interface TransitionContext {
+  /** The ledger before this transition. */
   reputation: Ledger
   /** The IP network of the message's sender. Empty or absent if unknown. */
   origin?: string | undefined
 }
 
-/** Collects the records and effects of a turn. `state` always includes the records so far. */
-export class Turn {
+/** Collects the records and effects of a transition. `state` always includes the records so far. */
+export class Transition {
   state: ProviderState
   readonly at: Moment
   readonly options: PeerOptions
@@ -29,7 +29,7 @@ export class Turn {
   readonly reputation: Ledger
   readonly origin: string
 
-  constructor(options: PeerOptions, state: ProviderState, at: Moment, { reputation, origin = '' }: TurnContext) {
+  constructor(options: PeerOptions, state: ProviderState, at: Moment, { reputation, origin = '' }: TransitionContext) {
     this.options = options
     this.reputation = reputation
     this.state = state
@@ -62,7 +62,7 @@ export class Turn {
     this.record({ type: 'provider/liveChanged', change, volatile: true })
   }
 
-  /** Adds a record to the turn and applies it. */
+  /** Adds a record to the transition and applies it. */
   record(entry: ProviderRecord): void {
     this.records.push(entry)
     this.state = apply(this.state, entry)
