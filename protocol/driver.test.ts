@@ -20,7 +20,7 @@ function drive(script: (key: string) => Script, more: Partial<Options> = {}) {
   const done: string[] = []
   const entries: string[][] = []
   const driver = new Driver<string[], JournalRecord>({
-    machine: {
+    stateMachine: {
       decide(state, of) {
         const { records = [], effects = [] } = script(keyOf(of))
         return { records, effects, state: [...state, ...records.map(({ type }) => type)] }

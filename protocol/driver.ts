@@ -15,7 +15,7 @@ import type { Decision, JournalRecord, StateMachine, Moment } from './state-mach
 
 /** `S` is the state machine's state type, and `R` its record type. */
 export interface DriverOptions<S, R extends JournalRecord> {
-  machine: Pick<StateMachine<S, R>, 'decide'>
+  stateMachine: Pick<StateMachine<S, R>, 'decide'>
   state: S
   /** The time of the next transition, and its random numbers. */
   clock: () => Moment
@@ -93,7 +93,7 @@ export class Driver<S, R extends JournalRecord> {
 
   /** Updates the in-memory state only, without storing records or running effects. */
   step(input: Input, at: Moment): Decision<S, R> {
-    const decision = this.#options.machine.decide(this.state, input, at)
+    const decision = this.#options.stateMachine.decide(this.state, input, at)
     this.state = decision.state
     return decision
   }

@@ -24,8 +24,8 @@ test('a newer version is refused with its number, and anything else as no journa
 })
 
 test('a fold applies records in order; volatile records are not durable', (t) => {
-  const machine = { initial: () => '', apply: (state: string, record: { type: string }) => state + record.type }
-  t.is(fold(machine, records), 'abc')
-  t.is(fold(machine, records, 'z'), 'zabc')
+  const stateMachine = { initial: () => '', apply: (state: string, record: { type: string }) => state + record.type }
+  t.is(fold(stateMachine, records), 'abc')
+  t.is(fold(stateMachine, records, 'z'), 'zabc')
   t.deepEqual([{ type: 'x' }, { type: 'y', volatile: true as const }].map(isDurable), [true, false])
 })

@@ -28,12 +28,12 @@ export function recordSummary(record: JournalRecord): Record<string, string | nu
 
 /** The state that results from applying the records in order, starting with `from` or the machine's initial state. */
 export function fold<S, R extends JournalRecord>(
-  machine: Pick<StateMachine<S, R>, 'initial' | 'apply'>,
+  stateMachine: Pick<StateMachine<S, R>, 'initial' | 'apply'>,
   records: Iterable<R>,
   from?: S
 ): S {
-  let state = from ?? machine.initial()
-  for (const record of records) state = machine.apply(state, record)
+  let state = from ?? stateMachine.initial()
+  for (const record of records) state = stateMachine.apply(state, record)
   return state
 }
 

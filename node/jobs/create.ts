@@ -90,7 +90,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(
     { ...foundation, p2p: connection.p2p, keptSource: (peer) => exchange.bulk.keptSource(peer) },
-    { ...overrides.machine, vouchers: wallet.vouchers },
+    { ...overrides.stateMachine, vouchers: wallet.vouchers },
     cleanup
   )
   const context = { ...foundation, ...connection, ...records, version, wallet }

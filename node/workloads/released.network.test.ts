@@ -61,11 +61,11 @@ test('a requester of 0.2.0 keeps its jobs, receipts and data sets, and its study
 
 /** Writes the snapshot that an older version would have written, whose state had no memory of failures. */
 async function writeOldSnapshot(dir: string): Promise<void> {
-  const machine = createPeer({ self: '', hash: (data) => data, commitDigest: () => '' })
+  const stateMachine = createPeer({ self: '', hash: (data) => data, commitDigest: () => '' })
   const store = await openStore({ dir })
   const { state } = await store.recover<PeerState>({
-    initial: machine.initial,
-    apply: (before, record) => machine.apply(before, record as PeerRecord)
+    initial: stateMachine.initial,
+    apply: (before, record) => stateMachine.apply(before, record as PeerRecord)
   })
   const { pastFailures: _, ...requester } = state.requester
   await store.snapshot({ ...state, requester })

@@ -39,7 +39,7 @@ test('a source full of junk holds up no other one, and many entries of one host 
   const node = world.join({ sources })
   world.kernel.runUntil(2000)
   t.is(node.links.size, 3)
-  t.deepEqual(node.machine.entry?.source, 'seeds')
+  t.deepEqual(node.stateMachine.entry?.source, 'seeds')
   t.true(node.dialled.filter((key) => key.startsWith('junk')).length <= 48)
 })
 
@@ -87,7 +87,7 @@ test('a configured bootstrap is dialled until it is there, and again when it has
   world.kernel.runUntil(600_000)
   t.true(node.links.size >= 12, 'filled up to the wanted number')
   t.deepEqual(
-    node.machine.missing().map(({ reason }) => reason),
+    node.stateMachine.missing().map(({ reason }) => reason),
     ['no answer']
   )
   world.add(bootstrap, 'member')
@@ -102,7 +102,7 @@ test('who has enough links rests', (t) => {
   const world = new NewcomerWorld(seed)
   const node = world.join({ sources: [{ name: 'known', isLocal: true, keys: add(world, 20, 'member') }] })
   world.kernel.runUntil(60_000)
-  t.is(node.machine.dueAtMs, Infinity)
+  t.is(node.stateMachine.dueAtMs, Infinity)
   // All of the first dials may succeed.
   t.true(node.links.size >= 12 && node.links.size <= 18, `${node.links.size} links`)
 })

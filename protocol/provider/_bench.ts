@@ -31,7 +31,7 @@ export const VOUCHERS: VoucherSigner = {
 /** A provider with its clock, its timers and the records that it made. */
 export class Bench {
   readonly self: PeerId
-  readonly machine: ReturnType<typeof createProvider>
+  readonly stateMachine: ReturnType<typeof createProvider>
   state: ProviderState
   mono = 1000
   /** How far somebody has set the wall clock. */
@@ -53,9 +53,9 @@ export class Bench {
     this.#rng = createRng(seed)
     const commitDigest = (commit: Signed<Commit>): string =>
       Buffer.from(hash(Buffer.from(JSON.stringify(commit.body)))).toString('hex')
-    this.machine = createProvider({ self, hash, commitDigest, edition, vouchers: VOUCHERS })
-    this.state = this.machine.initial()
-    this.#folded = this.machine.initial()
+    this.stateMachine = createProvider({ self, hash, commitDigest, edition, vouchers: VOUCHERS })
+    this.state = this.stateMachine.initial()
+    this.#folded = this.stateMachine.initial()
     if (offered !== 'nothing') this.feed({ type: 'command', command: { type: 'setProvider', settings: offered } })
   }
 
@@ -71,12 +71,12 @@ export class Bench {
     const before = this.state
     const folded = this.#folded
     const at = { monoMs: this.mono, wallMs: this.wall, rng: this.#rng }
-    const { records, effects } = this.machine.decide(before, input, at, this.reputation)
+    const { records, effects } = this.stateMachine.decide(before, input, at, this.reputation)
     assert.equal(this.state, before)
     this.records = records
     this.effects = effects
     for (const record of records) {
-      this.state = this.machine.apply(this.state, record)
+      this.state = this.stateMachine.apply(this.state, record)
       if (record.volatile !== true) this.#write(structuredClone(record))
     }
     for (const effect of effects) {
@@ -90,12 +90,12 @@ export class Bench {
 
   #write(record: ProviderRecord): void {
     this.journal.push(record)
-    this.#folded = this.machine.apply(this.#folded, record)
+    this.#folded = this.stateMachine.apply(this.#folded, record)
   }
 
   /** The state after a restart: the fold of the durable records. */
   replayed(): ProviderState {
-    return this.journal.reduce((state, record) => this.machine.apply(state, record), this.machine.initial())
+    return this.journal.reduce((state, record) => this.stateMachine.apply(state, record), this.stateMachine.initial())
   }
 
   /** Crashes and starts again. The volatile state, the timers and the monotonic clock are lost. */

@@ -84,7 +84,7 @@ export function bidOf(over: Partial<Bid> = {}): Bid {
 
 export class Script {
   state: RequesterState
-  readonly machine: ReturnType<typeof createRequester>
+  readonly stateMachine: ReturnType<typeof createRequester>
   readonly rng = createRng(1)
   monoMs = 1_000
   wallMs = 1_700_000_000_000
@@ -96,14 +96,14 @@ export class Script {
   journal: RequesterRecord[] = []
 
   constructor(options: Partial<RequesterOptions> = {}) {
-    this.machine = createRequester({ self: 'me', hash: sha256, commitDigest: () => 'digest', ...options })
-    this.state = this.machine.initial()
+    this.stateMachine = createRequester({ self: 'me', hash: sha256, commitDigest: () => 'digest', ...options })
+    this.state = this.stateMachine.initial()
   }
 
   input(input: Input): this {
     const { monoMs, wallMs, rng } = this
-    const { records, effects } = this.machine.decide(this.state, input, { monoMs, wallMs, rng }, this.reputation)
-    for (const record of records) this.state = this.machine.apply(this.state, record)
+    const { records, effects } = this.stateMachine.decide(this.state, input, { monoMs, wallMs, rng }, this.reputation)
+    for (const record of records) this.state = this.stateMachine.apply(this.state, record)
     this.journal.push(...records.filter((record) => !('volatile' in record)))
     this.records = records
     this.effects = effects
@@ -144,7 +144,10 @@ export class Script {
   /** Loses the volatile state and restarts from the journal. */
   restart(): this {
     this.timers.clear()
-    this.state = this.journal.reduce((state, record) => this.machine.apply(state, record), this.machine.initial())
+    this.state = this.journal.reduce(
+      (state, record) => this.stateMachine.apply(state, record),
+      this.stateMachine.initial()
+    )
     this.monoMs = 10
     return this.input({ type: 'restarted' })
   }

@@ -77,7 +77,7 @@ for (const [state, create] of Object.entries(jobsByState)) {
       script.input(input)
       const path = script.records.reduce(
         (steps, record) => {
-          const next = start.machine.apply(steps.at(-1) ?? start.state, record)
+          const next = start.stateMachine.apply(steps.at(-1) ?? start.state, record)
           return [...steps, next]
         },
         [start.state]

@@ -72,7 +72,7 @@ export class NewcomerWorld {
 }
 
 export class Newcomer {
-  readonly machine: Joining
+  readonly stateMachine: Joining
   readonly links = new Set<string>()
   /** The time from its start to each new connection. */
   readonly linkedAfterMs: number[] = []
@@ -89,18 +89,18 @@ export class Newcomer {
     this.#world = world
     this.#options = options
     this.#startMs = world.kernel.now
-    this.machine = new Joining(options.sources, { ...NUMBERS, ...options.numbers })
+    this.stateMachine = new Joining(options.sources, { ...NUMBERS, ...options.numbers })
     this.step({ type: 'time' })
   }
 
   step(input: JoiningInput): void {
     const { kernel, rng } = this.#world
-    for (const effect of this.machine.handle(input, { monoMs: kernel.now, rng })) {
+    for (const effect of this.stateMachine.handle(input, { monoMs: kernel.now, rng })) {
       if (effect.type === 'ask') this.#ask(effect.source)
       if (effect.type === 'dial') this.#dial(effect.candidate.key, effect.limitMs)
     }
     if (this.#timer !== undefined) this.#timer.run = undefined
-    const { dueAtMs } = this.machine
+    const { dueAtMs } = this.stateMachine
     if (dueAtMs < Infinity) this.#timer = kernel.after(dueAtMs - kernel.now, () => this.step({ type: 'time' }))
   }
 

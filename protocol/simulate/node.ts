@@ -90,7 +90,7 @@ export class SimNode implements Endpoint {
   readonly world: World
   readonly disk: string[] = []
   #options: NodeOptions
-  #machine: StateMachine<PeerState, PeerRecord>
+  #stateMachine: StateMachine<PeerState, PeerRecord>
   #driver: Driver<PeerState, PeerRecord>
   /** The state rebuilt from encoded and decoded journal records, to compare with the live state. */
   #folded: PeerState
@@ -112,9 +112,9 @@ export class SimNode implements Endpoint {
     this.#options = options
     this.#clock = new NodeClock(options.kernel, options.skewMs, options.driftPpm)
     const vouchers = options.extension?.vouchers
-    const machine = createPeer({ ...options.peer, self, ...(vouchers && { vouchers }) })
-    this.#machine = options.freeze ? frozen(machine) : machine
-    this.#folded = this.#checked = machine.initial()
+    const stateMachine = createPeer({ ...options.peer, self, ...(vouchers && { vouchers }) })
+    this.#stateMachine = options.freeze ? frozen(stateMachine) : stateMachine
+    this.#folded = this.#checked = stateMachine.initial()
     this.#driver = this.#drive(this.#folded)
     this.world = new World(self, options.world, (report) => this.input({ type: 'report', report }))
     options.network.nodes.set(self, this)
@@ -140,7 +140,7 @@ export class SimNode implements Endpoint {
     this.#lastWriteAt = kernel.now
     this.world.sweep()
     this.#folded = fold(
-      this.#machine,
+      this.#stateMachine,
       this.disk.flatMap((line) => decodeRecords<PeerRecord>(line))
     )
     if (this.#options.usesSnapshots === true) this.#folded = withoutVolatile(this.#folded)
@@ -269,9 +269,9 @@ export class SimNode implements Endpoint {
     let observed: LogLine[] = []
     const timers = new TimerCheck()
     return new Driver<PeerState, PeerRecord>({
-      machine: {
+      stateMachine: {
         decide: (before, input, at) => {
-          const decision = this.#machine.decide(before, input, at)
+          const decision = this.#stateMachine.decide(before, input, at)
           const fault = timers.see(before, input, at, decision)
           if (fault !== undefined) fail(`I12 ${this.self}: ${fault}`)
           if (extension) observed = extension.observe(input, decision).map((event) => this.#stamped(event))
@@ -295,7 +295,7 @@ export class SimNode implements Endpoint {
   #write(records: PeerRecord[]): void {
     const { kernel, rng } = this.#options
     const line = encodeRecords(records)
-    this.#folded = fold(this.#machine, decodeRecords<PeerRecord>(line), this.#folded)
+    this.#folded = fold(this.#stateMachine, decodeRecords<PeerRecord>(line), this.#folded)
     const event = { event: 'journal:written', input: this.#inputId, records: records.map(recordSummary) }
     this.#writing.push({ line, event, observed: [] })
     const incarnation = this.#incarnation
@@ -421,8 +421,11 @@ export class SimNode implements Endpoint {
 }
 
 /** Wraps a state machine so that it throws if it mutates an input or a state. */
-function frozen<S, R extends PeerRecord>(machine: StateMachine<S, R>): StateMachine<S, R> {
-  return { ...machine, decide: (state, input, at) => deepFreeze(machine.decide(state, deepFreeze(input), at)) }
+function frozen<S, R extends PeerRecord>(stateMachine: StateMachine<S, R>): StateMachine<S, R> {
+  return {
+    ...stateMachine,
+    decide: (state, input, at) => deepFreeze(stateMachine.decide(state, deepFreeze(input), at))
+  }
 }
 
 /**

@@ -80,7 +80,7 @@ export class VirtualMachines {
     const self = keys.peer
     const hash = (data: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(data).digest())
     const seal = (nested: Signed<Message>): Uint8Array => sealEnvelope(nested, { network: NETWORK, sign: keys.sign })
-    const machine = createPeer({
+    const stateMachine = createPeer({
       self,
       hash,
       commitDigest: (commit) => Buffer.from(bodyDigest(commit, hash, seal)).toString('hex')
@@ -96,8 +96,8 @@ export class VirtualMachines {
       durationMs: (lease) => this.#durationMs.get(lease.split('/')[0] ?? '') ?? 0
     })
     const interpreter: PeerInterpreter = new Interpreter({
-      machine,
-      state: machine.applyAll(machine.initial(), journal.records),
+      stateMachine,
+      state: stateMachine.applyAll(stateMachine.initial(), journal.records),
       journal,
       network: p2p,
       work: sandbox,
@@ -133,12 +133,12 @@ export class VirtualMachines {
     const from = asking.length > 0 ? asking : there
     const node = from[stream.below(Math.max(1, from.length))]
     const plan = drawPlan(this.#options.jobs, this.#number++, stream)
-    const machine = node === undefined ? undefined : this.#running.get(node)
-    if (node === undefined || machine === undefined) return
+    const running = node === undefined ? undefined : this.#running.get(node)
+    if (node === undefined || running === undefined) return
     const { job, trace } = named(node.keys.peer, plan.number)
     this.#durationMs.set(job, plan.durationMs)
     const command = { type: 'submitJob', job, trace, spec: specOf(plan, []) } as const
-    machine.interpreter.input({ type: 'command', command })
+    running.interpreter.input({ type: 'command', command })
   }
 
   /** Returns the invariants that the event logs break. Call it once, at the end. */

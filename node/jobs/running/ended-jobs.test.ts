@@ -14,10 +14,10 @@ import { JobFiles } from '../../files/transfer/job-files.ts'
 import { idOf, manyJobs, stateWith } from './_many-jobs.ts'
 import { EndedJobs } from './ended-jobs.ts'
 
-const machine = createPeer({ self: 'me', hash: sha256, commitDigest: () => 'digest' })
+const stateMachine = createPeer({ self: 'me', hash: sha256, commitDigest: () => 'digest' })
 const fold = {
-  initial: machine.initial,
-  apply: (state: PeerState, record: unknown): PeerState => machine.apply(state, record as PeerRecord)
+  initial: stateMachine.initial,
+  apply: (state: PeerState, record: unknown): PeerState => stateMachine.apply(state, record as PeerRecord)
 }
 
 /** The parts that keep ended jobs, in a folder of their own. */
@@ -55,7 +55,7 @@ test('a state of release 0.1.0 with a week of jobs is moved to the history when 
   const jobs = { ...settled, [idOf(1500)]: unsettled[idOf(1500)] as Job, [idOf(1501)]: unsettled[idOf(1501)] as Job }
   const { store, files, history, endedJobs, collected, create } = await setUp(t, settled[idOf(0)] as Job)
   await create(idOf(7))
-  const state = await endedJobs.settle(stateWith(machine.initial(), jobs), store, machine.applyAll)
+  const state = await endedJobs.settle(stateWith(stateMachine.initial(), jobs), store, stateMachine.applyAll)
   t.deepEqual(Object.keys(state.requester.jobs), [idOf(1500), idOf(1501)], 'these may still get receipts')
   t.deepEqual(collected, ['all'], 'the receipts were stored before')
   t.like(await history.get(idOf(7)), { view: { job: idOf(7), phase: 'ended', output: '/out' }, record: { files: 1 } })
@@ -74,13 +74,13 @@ test('a job leaves the state ten minutes after its end, once it is stored', asyn
   const jobs = manyJobs('settled', 1)
   const { endedJobs, history, time, collected, create, files } = await setUp(t, jobs[idOf(0)] as Job)
   await create(idOf(0))
-  let state = stateWith(machine.initial(), jobs)
+  let state = stateWith(stateMachine.initial(), jobs)
   const forget = async ([job = '']: readonly string[]): Promise<void> => {
     t.true(await history.has(job))
     t.deepEqual(collected, [job])
     const at = { monoMs: 0, wallMs: time.wallMs, rng: { fork: () => ({}) } as never }
-    const { records } = machine.decide(state, { type: 'command', command: { type: 'forgetJob', job } }, at)
-    state = machine.applyAll(state, records)
+    const { records } = stateMachine.decide(state, { type: 'command', command: { type: 'forgetJob', job } }, at)
+    state = stateMachine.applyAll(state, records)
   }
   time.wallMs -= 1
   await endedJobs.moveOut(() => state, forget)
@@ -95,7 +95,7 @@ test('files without a job are only deleted if the history does not know the job 
   const jobs = manyJobs('settled', 1)
   const { endedJobs, files, create } = await setUp(t, jobs[idOf(0)] as Job)
   for (const number of [0, 1]) await create(idOf(number))
-  await endedJobs.store(stateWith(machine.initial(), jobs), Object.values(jobs))
+  await endedJobs.store(stateWith(stateMachine.initial(), jobs), Object.values(jobs))
   for (const number of [0, 1]) await endedJobs.release(idOf(number))
   t.deepEqual([existsSync(files.logFile(idOf(0))), existsSync(files.logFile(idOf(1)))], [true, false])
 })
@@ -104,7 +104,7 @@ test('after their term, jobs and logs are gone, but never all of them: the clock
   const jobs = manyJobs('settled', 1)
   const { endedJobs, history, files, create, time } = await setUp(t, jobs[idOf(0)] as Job)
   await create(idOf(0))
-  await endedJobs.store(stateWith(machine.initial(), jobs), Object.values(jobs))
+  await endedJobs.store(stateWith(stateMachine.initial(), jobs), Object.values(jobs))
   await endedJobs.release(idOf(0))
   time.wallMs += 9 * 86_400_000
   await endedJobs.trim()
@@ -113,7 +113,7 @@ test('after their term, jobs and logs are gone, but never all of them: the clock
   await endedJobs.trim()
   t.true(await history.has(idOf(0)))
   const later = { ...(manyJobs('settled', 2)[idOf(1)] as Job), submittedAt: time.wallMs }
-  await endedJobs.store(machine.initial(), [later])
+  await endedJobs.store(stateMachine.initial(), [later])
   await endedJobs.trim()
   t.true(await history.has(idOf(1)))
   t.false(await history.has(idOf(0)))

@@ -66,7 +66,7 @@ test('after a change of its payout address, it gets the vouchers of both channel
     voucher: { totalMicro: 7, signature: 'mine' },
     ...{ currency: 'USD', signedMicro: 7, owedMicro: 7, balanceMicro: 9, isWithdrawing: false }
   }
-  const requester = payer.machine.apply(payer.state, { type: 'requester/accounted', channels: { newer } })
+  const requester = payer.stateMachine.apply(payer.state, { type: 'requester/accounted', channels: { newer } })
   const message = signed('p1', leaseEnd(payer, 'p1', {}, payer.price))
   t.like(await hear(message, [endOf().receipt], { ...initial, requester: { ...requester, jobs: {} } }), {
     all: [{ voucher: { totalMicro: 10_000 } }, { voucher: { totalMicro: 7 } }]

@@ -56,7 +56,7 @@ const { peer, sign } = createIdentity()
 
 /** An interpreter for a machine, with a list of everything that it did. */
 export function interpret(
-  machine: StateMachine<string[], JournalRecord>,
+  stateMachine: StateMachine<string[], JournalRecord>,
   more: Partial<InterpreterOptions<string[], JournalRecord>> = {}
 ) {
   const done: string[] = []
@@ -67,7 +67,7 @@ export function interpret(
   const events = new EventLog({ file: undefined, node: peer, clock })
   const fatal: unknown[] = []
   const interpreter = new Interpreter<string[], JournalRecord>({
-    machine,
+    stateMachine,
     state: [],
     journal,
     network: {

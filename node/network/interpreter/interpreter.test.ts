@@ -27,11 +27,11 @@ test('a failed write stops the interpreter, and no effect of its transition or a
 })
 
 test('an input that makes the machine throw is dropped, and changes nothing', (t) => {
-  const machine = scripted((input) => {
+  const stateMachine = scripted((input) => {
     if (jobOf(input) === 'bad') throw new Error('no such')
     return { records: [{ type: jobOf(input) }] }
   })
-  const { interpreter, journal, events } = interpret(machine)
+  const { interpreter, journal, events } = interpret(stateMachine)
   interpreter.input(command('bad'))
   t.like(events.recent().at(-1), { event: 'input:failed', input: 'command stopJob' })
   interpreter.input(command('fine'))

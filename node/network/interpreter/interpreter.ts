@@ -30,7 +30,7 @@ export interface JournalPort {
 
 /** `S` is the state machine's state, and `R` its journal record. */
 export interface InterpreterOptions<S, R extends JournalRecord> {
-  machine: Pick<StateMachine<S, R>, 'decide'>
+  stateMachine: Pick<StateMachine<S, R>, 'decide'>
   /** The state after recovery. */
   state: S
   journal: JournalPort
@@ -101,7 +101,7 @@ export class Interpreter<S, R extends JournalRecord> {
     })
     const { network, networkName, sign, verify, clock, events, metrics } = options
     this.#driver = new Driver({
-      machine: { decide: (state, input, at) => this.#decide(state, input, at) },
+      stateMachine: { decide: (state, input, at) => this.#decide(state, input, at) },
       state: options.state,
       clock: () => ({ monoMs: clock.monoMs(), wallMs: clock.wallMs(), rng: systemRng }),
       store: (entry) => this.#append(entry),
@@ -205,7 +205,7 @@ export class Interpreter<S, R extends JournalRecord> {
    */
   #decide(state: S, input: Input, at: Moment): Decision<S, R> {
     try {
-      return this.#options.machine.decide(state, input, at)
+      return this.#options.stateMachine.decide(state, input, at)
     } catch (error) {
       this.#options.events.emit({ event: 'input:failed', input: inputSummary(input), reason: stackOf(error) })
       if (input.type === 'timer') this.#timers.set(input.key, RETRY_TIMER_MS)

@@ -28,14 +28,14 @@ function adder() {
       learn: () => {},
       send: async (to: string, _: string, bytes: Uint8Array) => void all.get(to)?.receive(bytes, peer, 'direct')
     } as unknown as Network
-    const machine = scripted((input) => {
+    const stateMachine = scripted((input) => {
       if (input.type !== 'message' || input.message.body.type !== 'statusAsk') return {}
       const { job, attempt } = input.message.body
       const about = { of: 'commit', code: 'unknown', field: 'job', asked: job, have: '' } as const
       const body = { type: 'refusal', job, attempt, ...about, retryAfterMs: 0, final: true } as const
       return { effects: [{ type: 'send', to: input.message.from, body, ttlMs: 60_000 }] }
     })
-    const { interpreter } = interpret(machine, { network, sign, clock, clocks, onOthersAnswer })
+    const { interpreter } = interpret(stateMachine, { network, sign, clock, clocks, onOthersAnswer })
     all.set(peer, interpreter)
     return { peer, identity, interpreter, answeredOthers, view: (): ClockView => clocks.view() }
   }

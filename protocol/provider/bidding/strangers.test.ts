@@ -94,14 +94,14 @@ test('a requester has at most 4 holds that wait for a Commit, and others can sti
 })
 
 test('a requester that takes and returns holds again and again is refused after 512, so their number is limited', (t) => {
-  const { machine, state: fresh } = provider(1)
+  const { stateMachine, state: fresh } = provider(1)
   const rng = createRng(7)
   let state = fresh
   let granted = 0
   const hear = (body: Message): void => {
     const input = { type: 'message', message: signedBy(REQUESTER, body), via: 'direct' } as const
-    const { records, effects } = machine.decide(state, input, { monoMs: 5000, wallMs: WALL_START, rng })
-    for (const record of records) state = machine.apply(state, record)
+    const { records, effects } = stateMachine.decide(state, input, { monoMs: 5000, wallMs: WALL_START, rng })
+    for (const record of records) state = stateMachine.apply(state, record)
     granted += effects.filter((effect) => effect.type === 'send' && effect.body.type === 'leaseGrant').length
   }
   for (let at = 0; at < 600; at++) {

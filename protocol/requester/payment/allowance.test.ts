@@ -83,7 +83,7 @@ test('a plan shows the allowance and the deposit, and a dry run opens no channel
 test('deposits for other providers count against the limit until they are withdrawn', (t) => {
   const payer = new Payer(CHANNEL, 500_000).running(['p0'])
   const forget = () => {
-    payer.state = payer.machine.apply(payer.state, { type: 'requester/forgotten', job: JOB, attempt: 1 })
+    payer.state = payer.stateMachine.apply(payer.state, { type: 'requester/forgotten', job: JOB, attempt: 1 })
     return payer
   }
   t.regex(refused(forget()) ?? '', /^deposits:/)
@@ -110,7 +110,7 @@ test("the deposit for a provider's earlier payout address neither pays for a pla
       earlier: { ...empty, channel: { ...channelTo('p1'), receiver: '0xold' }, balanceMicro: 900_000, isWithdrawing },
       latest: { ...empty, channel: channelTo('p1') }
     }
-    payer.state = payer.machine.apply(payer.state, { type: 'requester/accounted', channels })
+    payer.state = payer.stateMachine.apply(payer.state, { type: 'requester/accounted', channels })
     return payer.offered(['p1'], specOf({ dryRun: true })).job().plan[0]
   }
   t.like(planned(false), { allowance: { micro: 600_000, by: 'deposits' }, depositMicro: 600_000 })

@@ -65,7 +65,7 @@ test('all are asked if no group of equal versions is large enough, and if the ti
 test('an offer fits into 1 KiB with any addresses and name', (t) => {
   const script = new Script()
   const addrs = Array.from({ length: 9 }, (_, at) => `/ip4/10.0.0.${at}/tcp/4001/p2p/${'1'.repeat(52)}`)
-  script.state = script.machine.apply(script.state, {
+  script.state = script.stateMachine.apply(script.state, {
     type: 'requester/viewChanged',
     volatile: true,
     change: { addrs }

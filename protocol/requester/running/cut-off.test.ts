@@ -72,7 +72,7 @@ test('hearing its own provider does not show a requester that its line works', (
   const script = runningOn(1, 1)
   for (let second = 0; second < 70; second++) {
     const { monoMs } = script
-    script.state = script.machine.apply(script.state, {
+    script.state = script.stateMachine.apply(script.state, {
       type: 'requester/liveChanged',
       volatile: true,
       job: JOB,

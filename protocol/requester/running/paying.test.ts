@@ -72,7 +72,7 @@ test('a low receipt lowers a statement, but takes no voucher back', (t) => {
 test('a claim for a lease that was not billed in the end pays for the next one', (t) => {
   const payer = new Payer(CHANNEL).running(['p1']).work(40).receipt(0).read('p1', { claimedMicro: 40_000 })
   const next = new Payer(CHANNEL)
-  next.state = next.machine.apply(next.state, { type: 'requester/accounted', ...payer.state.accounts })
+  next.state = next.stateMachine.apply(next.state, { type: 'requester/accounted', ...payer.state.accounts })
   t.deepEqual(paid(next.running(['p1']).work(50).receipt(50_000), 'leaseEndAck'), [50_000])
   t.deepEqual(next.spent(), [50_000])
 })

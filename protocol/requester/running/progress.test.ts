@@ -87,6 +87,6 @@ test('the last report is kept until the job is forgotten', (t) => {
   t.is(progress(script)?.step, 99)
   script.receive('p1', reported({ number: 2, step: 100 }))
   t.is(progress(script)?.step, 99, 'an ended job accepts no more reports')
-  script.state = script.machine.apply(script.state, { type: 'requester/forgotten', job: JOB, attempt: 1 })
+  script.state = script.stateMachine.apply(script.state, { type: 'requester/forgotten', job: JOB, attempt: 1 })
   t.is(progress(script), undefined)
 })

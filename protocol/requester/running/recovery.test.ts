@@ -200,7 +200,7 @@ test('a job of one node begins again on another provider, after 10 s of silence 
     const { monoMs } = script
     const other = `j-000000000000000${beat}`
     script.input(submitOf(specOf(), other))
-    script.state = script.machine.apply(script.state, {
+    script.state = script.stateMachine.apply(script.state, {
       type: 'requester/liveChanged',
       volatile: true,
       job: other,

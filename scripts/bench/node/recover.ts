@@ -41,17 +41,17 @@ async function fill(dir: string): Promise<void> {
 /** Does what a node does from opening its store to its first transition, and returns the time. */
 async function recover(dir: string): Promise<number> {
   const hash = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
-  const machine = createPeer({ self: 'me', hash, commitDigest: () => 'digest' })
+  const stateMachine = createPeer({ self: 'me', hash, commitDigest: () => 'digest' })
   const fold = {
-    initial: machine.initial,
-    apply: (state: PeerState, record: unknown): PeerState => machine.apply(state, record as PeerRecord),
+    initial: stateMachine.initial,
+    apply: (state: PeerState, record: unknown): PeerState => stateMachine.apply(state, record as PeerRecord),
     applyAll: (state: PeerState, records: readonly unknown[]): PeerState =>
-      machine.applyAll(state, records as PeerRecord[])
+      stateMachine.applyAll(state, records as PeerRecord[])
   }
   const started = performance.now()
   const store: Store = await openStore({ dir, snapshotEvery: 10 * RECORDS })
   const { state, replay } = await store.recover(fold)
-  machine.decide(state, { type: 'restarted' }, { monoMs: 0, wallMs: Date.now(), rng: createRng(1) })
+  stateMachine.decide(state, { type: 'restarted' }, { monoMs: 0, wallMs: Date.now(), rng: createRng(1) })
   const ms = performance.now() - started
   await store.close()
   if (replay.records !== RECORDS) throw new Error(`recovered ${replay.records} of ${RECORDS} records`)

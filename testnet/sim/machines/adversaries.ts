@@ -45,20 +45,20 @@ export function factoryOf(role: Role | undefined): StateMachineFactory | undefin
 
 /** A machine whose holds never end by themselves, and which never starts leased work. */
 function createHoarder(options: PeerStateMachineOptions): PeerStateMachine {
-  const machine = createPeer(options)
+  const stateMachine = createPeer(options)
   const isKept = (effect: Effect): boolean =>
     effect.type !== 'startWork' &&
     !(effect.type === 'setTimer' && effect.afterMs === HOLD_TTL_MS && effect.key.startsWith('provider/phase/'))
   const apply = (state: PeerState, record: PeerRecord): PeerState => {
-    const next = machine.apply(state, record)
+    const next = stateMachine.apply(state, record)
     return record.type === 'provider/holdGranted' ? withEndlessHold(next, record.lease) : next
   }
   return {
-    ...machine,
+    ...stateMachine,
     apply,
     applyAll: (state, records) => records.reduce(apply, state),
     decide(state, input, at) {
-      const { records, effects } = machine.decide(state, input, at)
+      const { records, effects } = stateMachine.decide(state, input, at)
       return { records, effects: effects.filter(isKept), state: records.reduce(apply, state) }
     }
   }
@@ -82,16 +82,16 @@ const JOB = /j-[0-9a-f]{16}/
 
 /** Two providers under one name: jobs with an odd id go to the second, and the others to the first. */
 function createDoubleBooker(options: PeerStateMachineOptions): PeerStateMachine {
-  const machine = createPeer(options)
-  const secondOf = (state: DoubleState): PeerState => state.second ?? machine.initial()
+  const stateMachine = createPeer(options)
+  const secondOf = (state: DoubleState): PeerState => state.second ?? stateMachine.initial()
   const apply = (state: DoubleState, record: MarkedRecord): DoubleState => {
-    if (record.second !== true) return { ...machine.apply(state, record), second: secondOf(state) } as DoubleState
+    if (record.second !== true) return { ...stateMachine.apply(state, record), second: secondOf(state) } as DoubleState
     const { second: _, ...plain } = record
-    return { ...state, second: machine.apply(secondOf(state), plain as PeerRecord) } as DoubleState
+    return { ...state, second: stateMachine.apply(secondOf(state), plain as PeerRecord) } as DoubleState
   }
-  const first = (state: DoubleState, input: Input, at: Moment) => machine.decide(state, input, at)
+  const first = (state: DoubleState, input: Input, at: Moment) => stateMachine.decide(state, input, at)
   const second = (state: DoubleState, input: Input, at: Moment) => {
-    const { records, effects } = machine.decide(secondOf(state), input, at)
+    const { records, effects } = stateMachine.decide(secondOf(state), input, at)
     return { records: records.map((record) => ({ ...record, second: true })) as PeerRecord[], effects }
   }
   const decide = (state: DoubleState, input: Input, at: Moment) => {
@@ -106,7 +106,7 @@ function createDoubleBooker(options: PeerStateMachineOptions): PeerStateMachine 
     }
   }
   return {
-    initial: () => ({ ...machine.initial(), second: machine.initial() }) as DoubleState,
+    initial: () => ({ ...stateMachine.initial(), second: stateMachine.initial() }) as DoubleState,
     apply,
     applyAll: (state, records) => records.reduce<DoubleState>(apply, state),
     decide(state: DoubleState, input, at) {

@@ -6,13 +6,13 @@ const SNAPSHOT_EVERY = 256
 
 /** What a node still has after a crash. */
 export class Journal {
-  #machine: PeerStateMachine
+  #stateMachine: PeerStateMachine
   #snapshot: PeerState
   #records: PeerRecord[] = []
 
-  constructor(machine: PeerStateMachine) {
-    this.#machine = machine
-    this.#snapshot = machine.initial()
+  constructor(stateMachine: PeerStateMachine) {
+    this.#stateMachine = stateMachine
+    this.#snapshot = stateMachine.initial()
   }
 
   /** Stores the durable records of one transition. */
@@ -25,6 +25,6 @@ export class Journal {
 
   /** The state with which a restarted node begins. */
   fold(): PeerState {
-    return this.#machine.applyAll(this.#snapshot, this.#records)
+    return this.#stateMachine.applyAll(this.#snapshot, this.#records)
   }
 }

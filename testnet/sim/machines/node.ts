@@ -120,7 +120,7 @@ export class MachineNode {
   life = 0
   settings: ProviderSettings
   #host: Host
-  #machine: PeerStateMachine
+  #stateMachine: PeerStateMachine
   #journal: Journal | undefined
   #timers = new Map<string, number>()
   #driver: Driver<PeerState, PeerRecord>
@@ -141,10 +141,10 @@ export class MachineNode {
     this.settings = settings
     this.#host = host
     // Waiting would change the traces of released scenarios, which published results rely on.
-    this.#machine = factory({ ...peer, self, ignoresLeavingLead: true })
-    const initial = this.#machine.initial()
+    this.#stateMachine = factory({ ...peer, self, ignoresLeavingLead: true })
+    const initial = this.#stateMachine.initial()
     this.#driver = this.#drive(reputation === undefined ? initial : { ...initial, standing: reputation })
-    this.#journal = crashes ? new Journal(this.#machine) : undefined
+    this.#journal = crashes ? new Journal(this.#stateMachine) : undefined
     // A machine that misbehaves may do so with heartbeats too.
     if (factory === createPeer && notesHeartbeats) this.#steady = new Steady(self)
     this.sandbox = new Sandbox(this, host)
@@ -174,7 +174,7 @@ export class MachineNode {
     this.#bootAt = sinceMs
     this.#lastWriteAt = kernel.now
     if (this.life++ > 0) {
-      this.#driver = this.#drive(this.#journal?.fold() ?? this.#machine.initial())
+      this.#driver = this.#drive(this.#journal?.fold() ?? this.#stateMachine.initial())
       this.input({ type: 'restarted' })
     }
     const command = { type: 'setProvider', settings: this.settings } as const
@@ -328,7 +328,7 @@ export class MachineNode {
 
   #drive(state: PeerState): Driver<PeerState, PeerRecord> {
     return new Driver({
-      machine: this.#machine,
+      stateMachine: this.#stateMachine,
       state,
       clock: () => this.#moment(),
       store: (records) => {

@@ -44,7 +44,7 @@ export function runProtocol(
   cleanup: AsyncDisposableStack
 ) {
   const { config, clock, sign, verify, store, events, metrics, p2p, twins } = parts
-  const { machine, history, receipts, hosting } = parts
+  const { stateMachine, history, receipts, hosting } = parts
   /** Callers that wait for a state of a job. */
   const waiters = new Waiters(link.stateOf)
   /** Rejects on a fatal error, for example if the journal cannot be written. */
@@ -77,7 +77,7 @@ export function runProtocol(
   /** Compares this machine's clock with those of peers. */
   const clocks = new PeerClocks(clock)
   const interpreter: Interpreter<PeerState, PeerRecord> = new Interpreter({
-    machine,
+    stateMachine,
     state,
     clock,
     clocks,

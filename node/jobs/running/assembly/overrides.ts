@@ -25,5 +25,5 @@ export interface NodeOverrides {
    * peers.
    */
   failure?: AbortSignal
-  machine?: StateMachineChanges
+  stateMachine?: StateMachineChanges
 }

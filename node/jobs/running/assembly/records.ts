@@ -89,8 +89,8 @@ export async function openRecords(
   const ownImages = new OwnImages(images, (job) => files.get(job)?.image, packages)
   await Promise.all([blobs.open(clock.wallMs()), files.open(), library.open()])
 
-  const machine = createStateMachine(identity, config, changes)
-  const recovered = await store.recover(machine as Fold<PeerState>)
+  const stateMachine = createStateMachine(identity, config, changes)
+  const recovered = await store.recover(stateMachine as Fold<PeerState>)
   if (recovered.replay.truncated)
     warnings.push('the last entry of the journal was incomplete and has been dropped; no other node had relied on it')
   await receipts.open()
@@ -103,7 +103,7 @@ export async function openRecords(
   cleanup.defer(async () => await costLedger.close())
   const endedJobs = new EndedJobs({ history, files, receipts, costLedger, clock, config })
   // An older version's snapshot lacks the volatile fields that were added since.
-  const state = await endedJobs.settle(withoutVolatile(recovered.state), store, machine.applyAll)
+  const state = await endedJobs.settle(withoutVolatile(recovered.state), store, stateMachine.applyAll)
   /** Jobs of others that have run here. */
   const hosted = new HostedJobs({
     section: store.hosted,
@@ -141,7 +141,7 @@ export async function openRecords(
       images,
       packages,
       ownImages,
-      machine
+      stateMachine
     },
     state
   }

@@ -89,7 +89,7 @@ test('a provider deletes a --forget job by itself when the retention ends', asyn
     program: async (print) => await print(planted.log).then(() => end.promise)
   })
   const first = await network.start('a', 'provider')
-  const anna = await network.start('anna', 'requester', { machine: { terms: { retentionMs: 200 } } })
+  const anna = await network.start('anna', 'requester', { stateMachine: { terms: { retentionMs: 200 } } })
   await anna.submit(await network.submission(undefined, { name: planted.name, needs: { ...ONE, forget: true } }))
   await happened(first, 'program:running')
   await network.crash('anna')
