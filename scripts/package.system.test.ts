@@ -99,7 +99,8 @@ function copyCheckout(): string {
   git('clone', '--shared', '--no-checkout', ROOT, copy)
   for (const file of git('ls-files', '-z', '--cached', '--others', '--exclude-standard').split('\0'))
     if (file !== '' && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(copy, file))
-  const [from, to] = [join(ROOT, 'node_modules'), join(copy, 'node_modules')]
+  const from = join(ROOT, 'node_modules')
+  const to = join(copy, 'node_modules')
   const packages = readdirSync(from).filter((name) => name !== '.cache')
   mkdirSync(to)
   // Hard links need the same file system.

@@ -50,7 +50,8 @@ export async function packageWarnings(node: ChangesNode, jobs: Iterable<JobId>):
 async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<string[]> {
   const notes: string[] = []
   const decoder = new TextDecoder()
-  let [rest, isPending] = ['', false]
+  let rest = ''
+  let isPending = false
   try {
     for await (const { bytes } of node.logs(job)) {
       const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n')

@@ -14,7 +14,8 @@ traced(
   async (t) => {
     const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-power-')))
     t.teardown(() => rmSync(dir, { recursive: true, force: true }))
-    const [trace, program] = [join(dir, 'trace'), join(import.meta.dirname, '_acknowledging.ts')]
+    const trace = join(dir, 'trace')
+    const program = join(import.meta.dirname, '_acknowledging.ts')
     // Calls through io_uring would not be in the record.
     const env = { ...process.env, UV_USE_IO_URING: '0' }
     const { stdout } = await promisify(execFile)(strace, [...flags, '-o', trace, process.execPath, program, dir], {

@@ -55,7 +55,8 @@ async function run(t: ExecutionContext, program: string): Promise<string> {
   const home = await mkdtemp(join(tmpdir(), 'swarm-fsspec-'))
   const store = await DiskStore.open(join(home, 'store'))
   const replicas = { apply: async () => false, replicate: async () => false, sendRestored: async () => {} }
-  const [restored, fetch] = [Promise.resolve(), async () => {}]
+  const restored = Promise.resolve()
+  const fetch = async () => {}
   const storage = new PrimaryStorage({ store, replicas, clock: systemClock, maxBytes: MAX_BYTES, restored, fetch })
   const { jobApi, url } = await openJobApi(t)
   jobApi.add(storageRoute(async () => storage))

@@ -10,7 +10,8 @@ import { TestNetwork } from '../jobs/running/_network.ts'
 import { openStore } from '../core/store/store.ts'
 import { Studies } from './studies/studies.ts'
 
-const [RAN, FAILED] = ['j-70de291a3f0ffe6a', 'j-9a379fdf84860874']
+const RAN = 'j-70de291a3f0ffe6a'
+const FAILED = 'j-9a379fdf84860874'
 
 test('a requester of 0.1.0 keeps its identity, settings, jobs, receipts, data sets and studies', async (t) => {
   const { node, config } = await startOld(t, '0.1.0', join(await unpackOld(t, '0.1.0'), 'requester'))

@@ -63,7 +63,8 @@ function noteRecords(line: LogLine, attempts: Map<string, Attempt>, lists: Set<s
 
 function checkLoss({ isLead, lost, decided }: Attempt, { line, at }: Numbered, report: Report): void {
   const { node, peer = '' } = line
-  const [left, fewest] = [Number(line['left'] ?? 0), Number(line['fewest'] ?? 0)]
+  const left = Number(line['left'] ?? 0)
+  const fewest = Number(line['fewest'] ?? 0)
   const before = lost.get(peer)
   lost.set(peer, at)
   const lease = leaseOf(line)

@@ -56,7 +56,9 @@ export function simulateMap(world: MapWorld): SimulatedMap {
   const events: Array<{ at: number; order: number; run: () => void }> = []
   const queues = workers.map((): number[] => [])
   const running: Array<number | undefined> = []
-  let [now, order, runs] = [0, 0, 0]
+  let now = 0
+  let order = 0
+  let runs = 0
   const at = (atMs: number, run: () => void): void => {
     events.push({ at: atMs, order: order++, run })
   }

@@ -9,7 +9,9 @@ function checked(seed: number, liars: number, share: number) {
   const lies = (_: number, provider: string): boolean => provider.startsWith('bad') && rng.uint32() / 2 ** 32 < 0.2
   const pieces = 10_000
   const { wrong, runs, phases } = simulateMap({
-    ...{ pieces, workers, lies },
+    pieces,
+    workers,
+    lies,
     pieceMs: () => 100,
     check: { share, random: () => rng.uint32() / 2 ** 32 }
   })

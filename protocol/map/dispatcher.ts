@@ -269,7 +269,8 @@ export class Dispatcher {
   /** Picks a piece to duplicate: the one expected to finish last elsewhere, if this worker would be faster. */
   #slowest(id: string, { meanMs = this.#meanMs, provider }: Worker, now: number): number[] {
     if (meanMs === undefined) return []
-    let [slowest, mostMs] = [-1, SPECULATION_FACTOR * meanMs]
+    let slowest = -1
+    let mostMs = SPECULATION_FACTOR * meanMs
     for (const [other, { has, since, meanMs: eachMs = this.#meanMs ?? 0 }] of this.#workers) {
       if (other === id) continue
       const forMs = now - since

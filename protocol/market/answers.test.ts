@@ -16,7 +16,8 @@ test('in a large network only some providers shall answer, but far more than are
 
 test('about one in oneIn providers answers; repeats of an offer select the same ones, the next attempt others', (t) => {
   const some = (attempt: number): string[] => providers.filter(answersTo({ ...offer, attempt, oneIn: 100 }))
-  const [first, second] = [some(1), some(2)]
+  const first = some(1)
+  const second = some(2)
   for (const { length } of [first, second]) t.true(length > 60 && length < 140, `${length}`)
   t.true(first.filter((peer) => second.includes(peer)).length < 10)
   t.deepEqual(some(1), first)

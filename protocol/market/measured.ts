@@ -24,7 +24,8 @@ const STEADY = 1.5
 export function judgeSpeed(model: string, teraflops: readonly number[]): SpeedVerdict {
   const published = publishedTeraflops(model)
   if (published === undefined || teraflops.length === 0) return 'unknown'
-  const [best, worst] = [Math.max(...teraflops), Math.min(...teraflops)]
+  const best = Math.max(...teraflops)
+  const worst = Math.min(...teraflops)
   if (best >= published * MIN_SHARE) return 'fits'
   return best >= worst * STEADY ? 'busy' : 'slow'
 }

@@ -187,7 +187,9 @@ class Fit {
   /** @param observations the constructor's observations, in the same order, with updated weights */
   solve(observations: readonly Observation[]): void {
     const weights = numbers(observations, ({ weight }) => weight)
-    const [series, programs, providers] = [this.#series, this.#programs, this.#providers]
+    const series = this.#series
+    const programs = this.#programs
+    const providers = this.#providers
     for (let round = 0; round < ROUNDS; round++) {
       series.update(this.#logs, weights, programs, providers)
       programs.update(this.#logs, weights, series, providers)

@@ -47,7 +47,9 @@ export function readExclusions(bytes: Uint8Array, file: Pick<NetworkFile, 'madeA
     return { field: 'exclusions', reason: 'cannot be decoded' }
   }
   const list = rows.map(({ peer, why, until, proof }) => ({
-    ...{ peer: peer ?? '', why: why ?? '', untilMs: until ?? 0 },
+    peer: peer ?? '',
+    why: why ?? '',
+    untilMs: until ?? 0,
     ...(proof === undefined || proof === null || proof.length === 0 ? {} : { proof: new Uint8Array(proof) })
   }))
   return exclusionsProblem(list, file) ?? list

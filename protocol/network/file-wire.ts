@@ -57,7 +57,11 @@ export function readFile(bytes: Uint8Array, signatures: Uint8Array[] = []): Sign
   const keys = [...decoded.keepers, ...decoded.seeds.map(({ peer }) => peer ?? new Uint8Array())]
   if (keys.some((key) => key.length !== KEY_BYTES)) return { field: 'keys', reason: 'do not all have 32 bytes' }
   const file: NetworkFile = {
-    ...{ network, version, madeAt, endsAt, threshold },
+    network,
+    version,
+    madeAt,
+    endsAt,
+    threshold,
     keepers: decoded.keepers.map(peerOfKey),
     seeds: decoded.seeds.map(({ peer, address }) => ({ peer: peerOfKey(peer as Uint8Array), address: address ?? '' })),
     rules: { strangersPercent: decoded.rules?.strangersPercent || RULE_BOUNDS.strangersPercent.usual },
@@ -77,7 +81,8 @@ export interface FileParcel extends SignedFile {
 
 export function packFile({ bytes, signatures, list, before }: FileParcel): Uint8Array {
   const parcel = {
-    ...{ file: bytes, signatures },
+    file: bytes,
+    signatures,
     ...(list === undefined ? {} : { exclusions: list }),
     ...(before === undefined ? {} : { before: wire.SignedNetworkFile.encode(wireOf(before)).finish() })
   }

@@ -81,8 +81,15 @@ export class Candidates {
       if (ofSource.length >= MAX_PER_SOURCE && !this.#dropWorst(ofSource)) return
     }
     const target: Target = {
-      ...{ candidate, source, isPinned, peer: candidate.peer, rank: ofSource.length },
-      ...{ failures: 0, reason: '', notBeforeMs: 0, dialledAtMs: undefined }
+      candidate,
+      source,
+      isPinned,
+      peer: candidate.peer,
+      rank: ofSource.length,
+      failures: 0,
+      reason: '',
+      notBeforeMs: 0,
+      dialledAtMs: undefined
     }
     this.#targets.set(candidate.key, target)
     if (isPinned) this.#pinned.add(target)

@@ -110,7 +110,8 @@ function cost({ rttMs, loss, isRelay }: PathStats, noiseMs: number): number {
 
 /** A direct path needs no extra margin over a relay, because the relay penalty already is one. */
 function isBetter(path: PathStats, than: PathStats, noiseMs: number): boolean {
-  const [own, other] = [cost(path, noiseMs), cost(than, noiseMs)]
+  const own = cost(path, noiseMs)
+  const other = cost(than, noiseMs)
   if (than.isRelay && !path.isRelay) return own < other
   return own < Math.min(other * CLEARLY_BETTER, other - MIN_GAIN_MS)
 }

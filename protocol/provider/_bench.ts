@@ -118,7 +118,8 @@ export class Bench {
   /** Moves the clock and fires timers in order. `effects` and `records` are then those of all these transitions. */
   wait(ms: number): this {
     const end = this.mono + ms
-    const [effects, records]: [Effect[], ProviderRecord[]] = [[], []]
+    const effects: Effect[] = []
+    const records: ProviderRecord[] = []
     for (let due = this.#due(end); due !== undefined; due = this.#due(end)) {
       const [key, at] = due
       this.timers.delete(key)

@@ -120,7 +120,8 @@ export function changedSinceAward(
   const partial = body.split && data.find(({ name }) => name === partialData(body, self))
   const dataBytes = data.reduce((sum, set) => sum + (set === partial ? 0 : set.sizeBytes), 0)
   if (dataBytes > needs.dataBytes) return changed('data', `${dataBytes} bytes`, `${needs.dataBytes} bytes`)
-  const [list, awarded] = [image?.manifest.sha256 ?? 'none', needs.image?.list ?? 'none']
+  const list = image?.manifest.sha256 ?? 'none'
+  const awarded = needs.image?.list ?? 'none'
   const isLarger = (image?.sizeBytes ?? 0) > (needs.image?.sizeBytes ?? 0)
   if (list !== awarded || isLarger) return changed('image', isLarger ? 'a larger image' : list, awarded)
   return undefined

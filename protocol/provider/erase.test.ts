@@ -3,7 +3,9 @@ import { withoutHostedText } from './redact.ts'
 import type { ProviderTable } from './state.ts'
 
 test("a table for a backup keeps exit codes, and the text of the node's own jobs only", (t) => {
-  const [requester, detail, lastReport] = ['anna', 'SECRET', { values: { SECRET: 1 } }]
+  const requester = 'anna'
+  const detail = 'SECRET'
+  const lastReport = { values: { SECRET: 1 } }
   const outcome = { exitCode: 3, detail, lastLines: ['SECRET'] }
   const commit = { name: 'SECRET', command: ['SECRET'], data: [{ name: 'SECRET' }], image: { name: 'SECRET' } }
   const result = { outcome, lastReport }

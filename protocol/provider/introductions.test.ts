@@ -9,8 +9,15 @@ const MINUTE_MS = 60_000
 const { job, trace } = named('of asker', 'asker')
 const ASKED: JobOffer = {
   type: 'jobOffer',
-  ...{ job, trace, attempt: 1, name: '', needs: { ...NEEDS, durationMs: HOUR_MS } },
-  ...{ addrs: [], oneIn: 0, waits: true, introduceAt: ['host', 'other'] }
+  job,
+  trace,
+  attempt: 1,
+  name: '',
+  needs: { ...NEEDS, durationMs: HOUR_MS },
+  addrs: [],
+  oneIn: 0,
+  waits: true,
+  introduceAt: ['host', 'other']
 }
 
 /** It owes `asker` something, and `host` and `other` owe it something. */
@@ -45,9 +52,19 @@ class Friend extends Bench {
 function receipt(unitMs: number): ReceiptSignature {
   const body: UsageReceipt = {
     type: 'usageReceipt',
-    ...{ job, attempt: 1, epoch: 1, provider: 'host', requester: 'asker', units: ['GPU-0'] },
-    ...{ startedAt: WALL_START, endedAt: WALL_START + unitMs, unitMs, signedUnitMs: unitMs },
-    ...{ priceMicroPerGpuHour: 0, amountMicro: 0, cause: EndCause.succeeded }
+    job,
+    attempt: 1,
+    epoch: 1,
+    provider: 'host',
+    requester: 'asker',
+    units: ['GPU-0'],
+    startedAt: WALL_START,
+    endedAt: WALL_START + unitMs,
+    unitMs,
+    signedUnitMs: unitMs,
+    priceMicroPerGpuHour: 0,
+    amountMicro: 0,
+    cause: EndCause.succeeded
   }
   return { type: 'receiptSignature', receipt: signedBy('host', body) }
 }

@@ -131,7 +131,8 @@ export class Transition {
 
   /** Compares the SHA-256 hashes of two strings bytewise. */
   compareHashes(a: string, b: string): number {
-    const [left, right] = [this.options.hash(utf8(a)), this.options.hash(utf8(b))]
+    const left = this.options.hash(utf8(a))
+    const right = this.options.hash(utf8(b))
     for (const [index, byte] of left.entries()) {
       const difference = byte - (right[index] ?? 0)
       if (difference !== 0) return difference

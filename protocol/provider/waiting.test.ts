@@ -120,7 +120,9 @@ test('strangers get 3 % of the time while peers with room wait, for runs of at m
       bench.mono += 10_000
     }
     let strangers = 0
-    let [by, asked, attempt] = [REQUESTER, named('t-1'), 1]
+    let by = REQUESTER
+    let asked = named('t-1')
+    let attempt = 1
     run(by, asked, attempt)
     for (let at = 0; at < runs; at++) {
       for (const peer of ['friendly', 'stranger']) bench.hear(peer, offerOf(peer, { ...named(`${at}`, peer), needs }))

@@ -8,7 +8,8 @@ const NOW = 1_790_000_000_000
 /** The ledgers of both sides after `provider` gave `requester` so many hours. */
 function give(ledgers: Record<string, Ledger>, provider: string, requester: string, hours: number, wallMs = NOW) {
   const ms = hours * HOUR_MS
-  const [giver, taker] = [ledgers[provider] ?? emptyLedger(), ledgers[requester] ?? emptyLedger()]
+  const giver = ledgers[provider] ?? emptyLedger()
+  const taker = ledgers[requester] ?? emptyLedger()
   return {
     ...ledgers,
     [provider]: book(giver, [{ peer: requester, tookMs: ms, wallMs }]),

@@ -29,7 +29,8 @@ export type ReadProof = { ok: true; promise: DoubleLease } | ({ ok: false } & Ma
 
 /** The double lease that two UnitTimes prove, if they overlap. */
 export function findDoubleLease(one: Signed<UnitTime>, other: Signed<UnitTime>): DoubleLease | undefined {
-  const [a, b] = [one.body, other.body]
+  const a = one.body
+  const b = other.body
   if (one.from !== other.from || a.commit === b.commit) return undefined
   const at = Math.max(a.sinceAt, b.sinceAt)
   const endAt = Math.min(a.untilAt, b.untilAt)

@@ -23,7 +23,9 @@ class Market {
   }
 
   step(doFakesGive: boolean): void {
-    const [provider, requester, partner] = [this.draw(PEERS), this.draw(PEERS), this.draw(PEERS)]
+    const provider = this.draw(PEERS)
+    const requester = this.draw(PEERS)
+    const partner = this.draw(PEERS)
     if (provider === requester) return
     const ms = this.rng.below(this.rng.below(10) === 0 ? 300 * HOUR_MS : 5 * HOUR_MS)
     if (this.rng.below(20) === 0) this.nowMs += this.rng.below(60 * DAY_MS)

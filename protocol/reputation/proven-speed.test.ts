@@ -3,8 +3,11 @@ import type { SeenRun } from '../market/speeds.ts'
 import { provenSpeed } from './proven-speed.ts'
 
 const run = (provider: string, gpu: string, stepsPerSecond: number): SeenRun => ({
-  ...{ family: 'f', gpus: 1 },
-  ...{ provider, gpu, stepsPerSecond }
+  family: 'f',
+  gpus: 1,
+  provider,
+  gpu,
+  stepsPerSecond
 })
 const CLAIM = { provider: 'p1', gpu: 'h100', speed: 4 }
 

@@ -12,7 +12,11 @@ function offerWith(more: Partial<Requirements>): JobOffer {
   const driver = { minDriver: '525.60.13', minCuda: '12.8', codeFrom: '7.0', codeBelow: '13.0' }
   const needs = needsOf({
     gpus: { models: ['rtx4090', 'a100', 'h100'], minMemoryGb: 24, maxMemoryGb: 80, count: 1, ...driver },
-    ...{ requirements: text(64), family: text(16), archiveSketch: text(64), packageSketch: text(32), ...more }
+    requirements: text(64),
+    family: text(16),
+    archiveSketch: text(64),
+    packageSketch: text(32),
+    ...more
   })
   const addrs = [text(128), text(128), text(128)]
   return { type: 'jobOffer', job: JOB, attempt: 1, name: '', trace: text(32), oneIn: 0, needs, addrs }

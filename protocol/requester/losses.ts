@@ -81,7 +81,8 @@ export function storageHolders(job: Job): PeerId[] {
     return ordered.map((peer) => ({ peer, lost: gang.lost?.[peer] !== undefined }))
   })
   const latest = rows.filter(({ peer }, at) => rows.findIndex((row) => row.peer === peer) === at)
-  const [alive, lost] = [latest.filter((row) => !row.lost), latest.filter((row) => row.lost)]
+  const alive = latest.filter((row) => !row.lost)
+  const lost = latest.filter((row) => row.lost)
   return [...alive, ...lost].map(({ peer }) => peer).slice(0, MAX_HOLDERS)
 }
 

@@ -36,7 +36,11 @@ export function asSplit(job: Job, nodes = 2): Job {
   if (model === undefined || unsplitNeeds.gpus === undefined) return job
   const needs = {
     ...withFeature(model.isolation ? withGuarantee(unsplitNeeds, model.isolation) : unsplitNeeds, Feature.split),
-    ...{ nodes, perNode: true, ray: NO_RAY, relayCommit: true, dataBytes: model.otherBytes },
+    nodes,
+    perNode: true,
+    ray: NO_RAY,
+    relayCommit: true,
+    dataBytes: model.otherBytes,
     gpus: { ...unsplitNeeds.gpus, minMemoryGb: memberMemoryGb(model) },
     minNodes: unsplitNeeds.minNodes > 0 ? nodes : 0
   }

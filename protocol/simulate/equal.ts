@@ -10,7 +10,8 @@ function differing(a: unknown, b: unknown): string | undefined {
   if (Object.is(a, b)) return undefined
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return `: ${show(a)} and ${show(b)}`
   if (a instanceof Uint8Array || b instanceof Uint8Array) return sameBytes(a, b) ? undefined : ': bytes differ'
-  const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>]
+  const left = a as Record<string, unknown>
+  const right = b as Record<string, unknown>
   for (const key of Object.keys(left)) {
     const found = key in right ? differing(left[key], right[key]) : ': only in one'
     if (found !== undefined) return `.${key}${found}`

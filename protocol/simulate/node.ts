@@ -321,7 +321,9 @@ export class SimNode implements Endpoint {
 
   /** After every transition the state must equal the fold of the journal. Volatile records change nothing durable. */
   #checkFold(state: PeerState): void {
-    const [was, is, folded] = [durableState(this.#checked), durableState(state), durableState(this.#folded)]
+    const was = durableState(this.#checked)
+    const is = durableState(state)
+    const folded = durableState(this.#folded)
     this.#checked = state
     const found =
       changedParts(was.jobs, is.jobs, folded.jobs) ??

@@ -12,7 +12,8 @@ const WHOLE = { packed: false }
 const seeds = Array.from({ length: Math.ceil(SEEDS / 10) }, (_, seed) => seed)
 
 function jobOf(number: number, atMs: number, runMs: number, needs: Partial<Requirements> = {}): JobPlan {
-  const [requester, trace] = [`r${2 + (number % 4)}`, `job ${number}`]
+  const requester = `r${2 + (number % 4)}`
+  const trace = `job ${number}`
   const plain = gangSpec(1, [String(runMs), '0'])
   const spec = { ...plain, waitMs: 1_200_000, needs: { ...plain.needs, gpus: undefined, packed: true, ...needs } }
   return { atMs, requester, trace, job: jobIdOf(hash, requester, trace), spec, stopAtMs: undefined }
@@ -27,7 +28,8 @@ function run(t: ExecutionContext, base: Scenario, slots: number[], jobs: JobPlan
     ...node,
     settings: { ...node.settings, units: [UNIT], offering: at < slots.length, maxSlots: slots[at] ?? 0 }
   }))
-  const [seed, faulty] = [`seed ${base.seed}`, base.faults.length > 0]
+  const seed = `seed ${base.seed}`
+  const faulty = base.faults.length > 0
   const report = simulate(base.seed, { hash, faulty, scenario: { ...base, nodes, jobs }, keepLog: true })
   t.deepEqual([...report.problems, ...report.convicted], [], seed)
   if (!faulty) t.deepEqual([...new Set(Object.values(report.outcomes))], ['succeeded'], seed)
@@ -35,7 +37,8 @@ function run(t: ExecutionContext, base: Scenario, slots: number[], jobs: JobPlan
   const promised = new Map(nodes.map(({ self }) => [self, new Map<string, Requirements>()]))
   let most = 0
   for (const { event, node, job, attempt, at } of report.log) {
-    const [here, number] = [promised.get(node), jobs.findIndex((each) => each.job === job)]
+    const here = promised.get(node)
+    const number = jobs.findIndex((each) => each.job === job)
     if (event === 'node:restarted') here?.clear()
     if (event === 'work:started') started[number] = { node, atMs: Number(at) }
     if (/^(hold:(expired|released|preempted)|lease:ended)$/.test(event)) here?.delete(`${job}/${attempt}`)

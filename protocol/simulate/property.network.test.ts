@@ -31,6 +31,7 @@ for (const [from, to] of ranges.filter((_, at) => at % 3 === 0)) {
 }
 
 test('the same seed gives the same run', (t) => {
-  const [one, two] = [runSeed(t, 7, true), runSeed(t, 7, true)]
+  const one = runSeed(t, 7, true)
+  const two = runSeed(t, 7, true)
   t.deepEqual(one, two)
 })

@@ -113,7 +113,8 @@ class Run {
   }
 
   #add(plan: NodePlan, rng: Rng): SimNode {
-    const [scenario, options] = [this.#scenario, this.#options]
+    const scenario = this.#scenario
+    const options = this.#options
     const node = new SimNode(plan.self, {
       kernel: this.#kernel,
       network: this.#network,

@@ -169,7 +169,8 @@ function drawApart(rng: Rng, providers: NodePlan[]): Array<readonly [PeerId, Pee
 /** Some jobs run their command on every member. In a failing one, one rank fails. */
 function drawRanks(rng: Rng, jobs: JobPlan[]): JobPlan[] {
   return jobs.map((job) => {
-    const [perNode, failing] = [rng.below(3) === 0, rng.below(job.spec.needs.nodes)]
+    const perNode = rng.below(3) === 0
+    const failing = rng.below(job.spec.needs.nodes)
     if (!perNode) return job
     const command = [...job.spec.command, String(failing)]
     return { ...job, spec: { ...job.spec, command, needs: { ...job.spec.needs, perNode } } }
@@ -313,7 +314,8 @@ export function drawFaults(rng: Rng, nodes: NodePlan[], healAtMs: number): Fault
   for (let left = rng.below(3); left > 0; left--) {
     const side = peers.filter(() => rng.below(2) === 0)
     const rest = peers.filter((peer) => !side.includes(peer))
-    const [atMs, forMs] = [rng.below(healAtMs), 500 + rng.below(rng.below(3) === 0 ? healAtMs : 6_000)]
+    const atMs = rng.below(healAtMs)
+    const forMs = 500 + rng.below(rng.below(3) === 0 ? healAtMs : 6_000)
     faults.push({ type: 'cut', atMs, from: side, to: rest, forMs })
     if (rng.below(3) > 0) faults.push({ type: 'cut', atMs, from: rest, to: side, forMs })
   }

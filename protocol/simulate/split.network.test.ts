@@ -13,7 +13,13 @@ import { jobIdOf } from '../job-id.ts'
 
 /** About a 70 B model in 4 bits. */
 const SPLIT: Split = {
-  ...{ layers: 80, layerMib: 540, memberMib: 1024, firstMib: 600, lastMib: 900, data: 'model', firstHasData: true },
+  layers: 80,
+  layerMib: 540,
+  memberMib: 1024,
+  firstMib: 600,
+  lastMib: 900,
+  data: 'model',
+  firstHasData: true,
   smaller: [
     { label: 'Q2_K', totalMib: 28_000 },
     { label: 'Q3_K_M', totalMib: 36_000 },
@@ -47,14 +53,12 @@ function lab(
   })
   const { spec: usual } = drawn.jobs[0] as JobPlan
   const needs = {
-    ...{
-      ...usual.needs,
-      nodes: 1,
-      minNodes: 1,
-      perNode: false,
-      dataBytes: MODEL_BYTES,
-      maxPriceMicroPerGpuHour: 4_000_000
-    },
+    ...usual.needs,
+    nodes: 1,
+    minNodes: 1,
+    perNode: false,
+    dataBytes: MODEL_BYTES,
+    maxPriceMicroPerGpuHour: 4_000_000,
     gpus: { models: [], minMemoryGb: 46, maxMemoryGb: 0, count: 1 }
   }
   const data = [{ name: 'model', manifest: usual.archive, sizeBytes: MODEL_BYTES }]

@@ -80,7 +80,8 @@ export class SyncPrograms {
   #listen(own: Process, others: Process[]): void {
     const { now } = this.#kernel
     for (const other of others) {
-      const [a, b] = [own.node.self, other.node.self]
+      const a = own.node.self
+      const b = other.node.self
       const isLinked = !other.lost.has(own) && this.#network.reaches(a, b) && this.#network.reaches(b, a)
       if (other.exitCode === 0 || (isAlive(other) && isLinked) || !own.heard.has(other)) own.heard.set(other, now)
     }

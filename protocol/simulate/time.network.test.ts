@@ -19,8 +19,11 @@ function oneJob(seed: number, drawFault: (rng: Rng, peers: string[], runMs: numb
   const peers = [...Array.from({ length: members + rng.below(2) }, (_, at) => `p${at}`), 'r']
   const runMs = 10_000 + rng.below(120_000)
   const nodes = peers.map((self) => ({
-    ...{ self, settings: providerSettings(self, self !== 'r'), edition: 2 as const },
-    ...{ skewMs: rng.below(20_000) - 10_000, driftPpm: rng.below(400) - 200 }
+    self,
+    settings: providerSettings(self, self !== 'r'),
+    edition: 2 as const,
+    skewMs: rng.below(20_000) - 10_000,
+    driftPpm: rng.below(400) - 200
   }))
   const spec = gangSpec(members, [String(runMs), '0'])
   const job = { atMs: 100, requester: 'r', job: jobIdOf(hash, 'r', 'one'), trace: 'one', spec, stopAtMs: undefined }

@@ -77,13 +77,26 @@ class Market {
     const programs = new Map<string, PeerId>()
     for (const self of [...providers, 'r']) {
       const options = {
-        ...{ kernel: this.#kernel, network, rng: rng.fork(`node ${self}`), skewMs: 0, driftPpm: 0, freeze: false },
-        ...{ networkNodes: 0, fail, log: (line: LogLine) => this.#see(line) },
+        kernel: this.#kernel,
+        network,
+        rng: rng.fork(`node ${self}`),
+        skewMs: 0,
+        driftPpm: 0,
+        freeze: false,
+        networkNodes: 0,
+        fail,
+        log: (line: LogLine) => this.#see(line),
         peer: { hash: market.hash, commitDigest: () => 'digest' },
         settings: providerSettings(self, self !== 'r'),
         world: {
-          ...{ kernel: this.#kernel, network, rng: rng.fork(`world ${self}`), programs, fail },
-          ...{ providers: () => providers, faulty: () => false, areApart: () => false }
+          kernel: this.#kernel,
+          network,
+          rng: rng.fork(`world ${self}`),
+          programs,
+          fail,
+          providers: () => providers,
+          faulty: () => false,
+          areApart: () => false
         }
       }
       this.#nodes.set(self, new SimNode(self, options))

@@ -9,7 +9,9 @@ function oneProvider(): Scenario {
   const drawn = Array.from({ length: 200 }, (_, seed) => drawScenario(seed, createRng(seed), false, hash)).find(
     ({ nodes: [provider], jobs: [job] }) => provider?.settings.units.length === 1 && job?.spec.dryRun === false
   )
-  const [job, provider, requester] = [drawn?.jobs[0], drawn?.nodes[0], drawn?.nodes.at(-1)]
+  const job = drawn?.jobs[0]
+  const provider = drawn?.nodes[0]
+  const requester = drawn?.nodes.at(-1)
   if (drawn === undefined || job === undefined || provider === undefined || requester === undefined)
     throw new Error('no such scenario')
   const jobs = [0, 1].map((at): JobPlan => {

@@ -160,7 +160,8 @@ export function* simulateStudy(
     if (over) return { study, records, steps, endMs: now, losses }
     const step = Math.min(...running.map(({ doneAtMs }) => doneAtMs), Number.POSITIVE_INFINITY)
     const back = Math.min(...goneUntil.filter((at) => at > now), Number.POSITIVE_INFINITY)
-    const [death, restart] = [deaths[0]?.atMs ?? Number.POSITIVE_INFINITY, restarts[0] ?? Number.POSITIVE_INFINITY]
+    const death = deaths[0]?.atMs ?? Number.POSITIVE_INFINITY
+    const restart = restarts[0] ?? Number.POSITIVE_INFINITY
     now = Math.min(step, back, death, restart)
     if (now === Number.POSITIVE_INFINITY) throw new Error('the study is not over, but nothing else will happen')
     if (restart === now) {

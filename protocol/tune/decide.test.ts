@@ -191,10 +191,8 @@ test('a stopped study stops its trials; opened again, it continues', (t) => {
 
 test('a study that was ending when its node restarted ends, and continues only when the user opens it', (t) => {
   const fail = (trial: number): StudyInput => ({ type: 'jobEnded', job: `j-${trial}`, end: 'failed', detail: '' })
-  const [stopped, failed] = [
-    after(begun(2), { type: 'stop', reason: 'asked for' }),
-    after(begun(4), ...[0, 1, 2].map(fail))
-  ]
+  const stopped = after(begun(2), { type: 'stop', reason: 'asked for' })
+  const failed = after(begun(4), ...[0, 1, 2].map(fail))
   for (const study of [stopped, failed]) {
     const again = after(study, { type: 'open', plan: PLAN, byItself: true })
     t.is(again.end, study.end)

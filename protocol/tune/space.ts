@@ -63,7 +63,9 @@ export function valueAt({ type, min, max }: RangeDistribution, share: number): n
   if (type === 'int') return Math.min(max, Math.floor(min + share * (max - min + 1)))
   if (type === 'float') return Math.min(max, min + share * (max - min))
   if (share >= 1) return max
-  let [low, high, rest] = [min, max, share]
+  let low = min
+  let high = max
+  let rest = share
   for (let bit = 0; bit < LOG_BITS && rest > 0; bit++) {
     const middle = Math.sqrt(low) * Math.sqrt(high)
     rest *= 2

@@ -39,7 +39,8 @@ export async function comparePairs(
   return Object.fromEntries(
     names.map((name) => {
       const valuesOf = (side: Side): number[] => runs[side].map((run) => run[name]?.value ?? Number.NaN)
-      const [commit, checkout] = [valuesOf('commit'), valuesOf('checkout')]
+      const commit = valuesOf('commit')
+      const checkout = valuesOf('checkout')
       const ratios = checkout.map((value, at) => (value === commit[at] ? 1 : value / (commit[at] ?? Number.NaN)))
       const unit = runs.checkout[0]?.[name]?.unit ?? ''
       return [name, { unit, commit: median(commit), checkout: median(checkout), ratio: median(ratios), ratios }]

@@ -81,7 +81,9 @@ export function median(numbers: readonly number[]): number {
 export function medianInterval(numbers: readonly number[]): [number, number] {
   const sorted = [...numbers].sort((a, b) => a - b)
   const n = sorted.length
-  let [cut, chance, tail] = [0, 0.5 ** n, 0.5 ** n]
+  let cut = 0
+  let chance = 0.5 ** n
+  let tail = 0.5 ** n
   while (tail <= 0.025 && cut < n) {
     chance *= (n - cut) / (cut + 1)
     tail += chance

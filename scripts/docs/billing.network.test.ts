@@ -33,7 +33,8 @@ async function cliOf(
 
 test('the commands print what the page shows', async (t) => {
   const { workDir } = makePlace(t)
-  const [lab, anna] = [await cliOf(t, LAB, SHARED, workDir), await cliOf(t, ANNA, SHARED, workDir)]
+  const lab = await cliOf(t, LAB, SHARED, workDir)
+  const anna = await cliOf(t, ANNA, SHARED, workDir)
   const blocks = codeBlocks(PAGE).map(({ text }) => text.trim())
   const compare = async (run: typeof lab, line: string): Promise<void> => {
     const { code, stdout, stderr } = await run(line)

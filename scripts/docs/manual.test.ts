@@ -46,7 +46,8 @@ for (const page of ['README.md', ...pages])
 
 for (const page of guides)
   test(`${page}: at most ${MAX_WORDS_PER_BLOCK} words of prose per code block`, (t) => {
-    const [words, blocks] = [wordsOf(prose(read(page))), codeBlocks(read(page)).length]
+    const words = wordsOf(prose(read(page)))
+    const blocks = codeBlocks(read(page)).length
     t.true(words <= MAX_WORDS_PER_BLOCK * blocks, `${words} words, ${blocks} blocks`)
   })
 

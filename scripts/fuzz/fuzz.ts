@@ -63,7 +63,8 @@ async function tryOnce(parser: Parser, input: Buffer, maxMs: number): Promise<vo
 
 /** The most CPU time that the parser takes before it lets the event loop go on. */
 async function longestBlockMs(parser: Parser, input: Buffer): Promise<number> {
-  let [longestUs, isOver] = [0, false]
+  let longestUs = 0
+  let isOver = false
   let before = process.threadCpuUsage()
   const onIteration = (): void => {
     const { user, system } = process.threadCpuUsage(before)

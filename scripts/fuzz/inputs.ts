@@ -81,7 +81,8 @@ function edited(
   maxBytes: number
 ): Buffer {
   const at = Math.floor((place / 0x10000) * (bytes.length + 1))
-  const [before, after] = [bytes.subarray(0, at), bytes.subarray(at)]
+  const before = bytes.subarray(0, at)
+  const after = bytes.subarray(at)
   const joined = (...parts: readonly Uint8Array[]): Buffer => Buffer.concat(parts).subarray(0, maxBytes)
   switch (kind) {
     case 0:

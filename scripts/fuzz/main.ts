@@ -16,7 +16,8 @@ async function main(): Promise<void> {
     allowPositionals: true
   })
   const unknown = positionals.find((name) => name !== API && !PARSERS.some((parser) => parser.name === name))
-  const [inputs, seed] = [Number(values.inputs), Number(values.seed ?? Date.now() % 2 ** 31)]
+  const inputs = Number(values.inputs)
+  const seed = Number(values.seed ?? Date.now() % 2 ** 31)
   if (unknown !== undefined || !(inputs >= 1) || !Number.isSafeInteger(seed)) {
     const names = [API, ...PARSERS.map(({ name }) => name)].join(', ')
     console.error(`usage: npm run fuzz -- [--inputs N] [--seed N] [NAME…]\nnames: ${names}`)

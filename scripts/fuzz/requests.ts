@@ -158,7 +158,8 @@ function numberOf({
   minimum = exclusiveMinimum + 1,
   maximum = 1e12
 }: Schema): fc.Arbitrary<number> {
-  const [min, max] = [Math.ceil(minimum), Math.floor(maximum)]
+  const min = Math.ceil(minimum)
+  const max = Math.floor(maximum)
   const whole = fc.oneof(
     fc.integer({ min, max: Math.min(max, min + 10) }),
     fc.maxSafeInteger().map((one) => Math.min(max, Math.max(min, one)))

@@ -126,7 +126,9 @@ const networkFile = packFile(
   signFile(
     makeFile(
       {
-        ...{ keepers: [1, 2, 3].map((seed) => maintainer(seed).peer), threshold: 2, rules: DEFAULT_RULES },
+        keepers: [1, 2, 3].map((seed) => maintainer(seed).peer),
+        threshold: 2,
+        rules: DEFAULT_RULES,
         seeds: [{ peer: maintainer(4).peer, address: '203.0.113.7:4101' }],
         exclusions: [{ peer: maintainer(5).peer, why: 'junk', untilMs: 2, proof: new Uint8Array(9) }]
       },

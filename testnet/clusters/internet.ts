@@ -62,7 +62,8 @@ export class Internet {
   async plugIn(pid: number): Promise<void> {
     const { outside } = this.#cluster
     const n = ++this.#networks
-    const [gateway, own] = [`198.51.100.${4 * n + 1}`, `198.51.100.${4 * n + 2}`]
+    const gateway = `198.51.100.${4 * n + 1}`
+    const own = `198.51.100.${4 * n + 2}`
     const script = `PATH=/usr/sbin:/usr/bin
       ip link add wan type veth peer name net${n} netns ${outside.pid}
       ip addr add ${own}/30 dev wan; ip link set wan up; ip route replace default via ${gateway}
@@ -74,7 +75,8 @@ export class Internet {
   /** A user without root, behind a NAT router of her own. With SWARM_SANDBOX, her machine is a provider. */
   async home(name: string, more: Variables = {}): Promise<TestMachine> {
     const { site } = this.#cluster
-    const [router, host] = [await Host.start(`${name}-router`, site.folder), await Host.start(name, site.folder)]
+    const router = await Host.start(`${name}-router`, site.folder)
+    const host = await Host.start(name, site.folder)
     this.#hosts.push(router, host)
     await this.plugIn(router.pid)
     await router.link('192.168.1.1', host, '192.168.1.2')

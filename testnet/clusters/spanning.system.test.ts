@@ -13,7 +13,8 @@ const missing = [...new Set([...kubernetesMissing(), ...slurmMissing()])]
 const test = missing.length === 0 ? ava.serial : ava.serial.skip
 const NEEDS = `[needs Kubernetes, Slurm${missing.length === 0 ? '' : `: no ${missing.join(', ')}`}]`
 
-const [STEPS, RATE] = [5000, 0.00001]
+const STEPS = 5000
+const RATE = 0.00001
 
 /** Fits `w * x` to `2 * x`. Three, two or one rank share six samples evenly. It is slow until one rank is left. */
 const TRAIN = `

@@ -55,7 +55,10 @@ export async function swarmInstall(
   )
   if (packed === undefined) return { installed: {}, named: leftOut }
   const layers = new Layers({
-    ...{ dir: join(root, 'layers'), maxBytes: 2 ** 30, wallMs: Date.now, onChange: () => {} },
+    dir: join(root, 'layers'),
+    maxBytes: 2 ** 30,
+    wallMs: Date.now,
+    onChange: () => {},
     privileged: createPrivileged({ owner: ownerName(), stateDir: join(root, 'state') }),
     environment: environment!,
     readOnly: readOnlyPaths(environment!),

@@ -72,7 +72,9 @@ export function wheelsOf(packages: readonly Package[], index: 'public' | 'privat
     .filter(({ origin }) => index === 'public' || origin === index)
     .flatMap(({ name, needs }) =>
       (index === 'public' ? ['1.0', '2.0'] : ['1.0']).map((version) => ({
-        ...{ name, version, sizeBytes: ORIGINS.indexOf(index) },
+        name,
+        version,
+        sizeBytes: ORIGINS.indexOf(index),
         ...(needs.length === 0 ? {} : { needs: needs.join('\nRequires-Dist: ') })
       }))
     )

@@ -73,7 +73,8 @@ const withPoetry: Installer = async ({ t, rng, dir, venv, packages, env }) => {
     { project: { ...named, ...project }, tool: { poetry: common } }
   ]
   writeFileSync(join(dir, 'pyproject.toml'), stringify(pick(rng, forms)))
-  const [extras, groups] = [pick(rng, [[], ['small']]), pick(rng, [[], ['tools']])]
+  const extras = pick(rng, [[], ['small']])
+  const groups = pick(rng, [[], ['tools']])
   const flags = [...extras.map((name) => `--extras=${name}`), ...groups.map((name) => `--with=${name}`)]
   const own = { PYTHONPATH: await downloadPackages(['poetry==2.5.3']), VIRTUAL_ENV: venv, POETRY_KEYRING_ENABLED: '0' }
   await execa('python3', ['-m', 'poetry', 'install', ...flags], { cwd: dir, env: { ...env, ...own }, extendEnv: false })
@@ -103,7 +104,8 @@ async function compare(t: ExecutionContext, seed: number, install: Installer): P
   }))
   const { settings, close } = await serveIndex(makeWheels(join(root, 'public'), wheelsOf(packages, 'public')))
   cleanup.defer(close)
-  const [dir, venv] = [join(root, 'study'), join(root, 'venv')]
+  const dir = join(root, 'study')
+  const venv = join(root, 'venv')
   mkdirSync(dir)
   writeFileSync(join(dir, 'main.py'), 'import pickle\n')
   await execa(environment!.python, ['-m', 'venv', '--without-pip', venv])

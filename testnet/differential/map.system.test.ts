@@ -72,7 +72,9 @@ function files(rng: Rng): Inputs {
 }
 
 function lines(rng: Rng): Inputs {
-  const [isTable, hasHeader, chunk] = [rng.below(2) === 0, rng.below(2) === 0, 1 + rng.below(4)]
+  const isTable = rng.below(2) === 0
+  const hasHeader = rng.below(2) === 0
+  const chunk = 1 + rng.below(4)
   const end = pick(rng, ['\n', '\r\n'])
   const field = (): string => `"${textOf(rng, [...IN_LINES, '\n']).replaceAll('"', '""')}"`
   const rows = several(rng, 2, 12, () => `${isTable ? `${field()},${field()}` : textOf(rng, IN_LINES)}${end}`)
@@ -110,15 +112,20 @@ function describe(folder: string, name: string): string {
 async function plainLoop(program: string, pieces: readonly Piece[], args: string): Promise<Results> {
   const outputs: Uint8Array[] = []
   const results: Results = { output: '', files: [], failed: [] }
-  const [cwd, saved] = [`${program}-work`, `${program}-output`]
+  const cwd = `${program}-work`
+  const saved = `${program}-output`
   for (const [at, { word, content }] of pieces.entries()) {
     cpSync(program, cwd, { recursive: true })
     mkdirSync(saved)
     if (content !== undefined) write(cwd, { [word]: content })
     await execa('find', [cwd, '-exec', 'touch', '-d', '@0', '{}', '+'])
     const { failed, stdout } = await execa('bash', ['-c', `python3 main.py once ${args}`, '_', word], {
-      ...{ cwd, env: { SWARM_OUTPUT: saved }, input: content ?? `${word}\n` },
-      ...{ reject: false, encoding: 'buffer', stripFinalNewline: false }
+      cwd,
+      env: { SWARM_OUTPUT: saved },
+      input: content ?? `${word}\n`,
+      reject: false,
+      encoding: 'buffer',
+      stripFinalNewline: false
     } as const)
     if (failed) results.failed.push(at + 1)
     else {
@@ -160,9 +167,11 @@ it(`${NEEDS} a map equals a plain loop over the same program`, async (t) => {
       [['python main.py once'], '']
     ] as const)
     const kept = pick(rng, ['', '', 'append', 'write', 'gzip'])
-    const [logs, failures] = [rng.below(2) === 0, pick(rng, [0, 0, 0.2])]
+    const logs = rng.below(2) === 0
+    const failures = pick(rng, [0, 0, 0.2])
     const plan = { seed, kind: inputs.kind, isTable: 'table.csv' in inputs.files, kept, logs, failures }
-    const [folder, output] = [stage.folder(PROGRAM), stage.output()]
+    const folder = stage.folder(PROGRAM)
+    const output = stage.output()
     write(folder, { 'plan.json': JSON.stringify(plan), 'sent.txt': 'as it was sent\n' })
     const expected = await plainLoop(folder, inputs.pieces, args)
 

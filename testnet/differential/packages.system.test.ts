@@ -23,7 +23,8 @@ async function compare(t: ExecutionContext, seed: number): Promise<void> {
     return settings.PIP_INDEX_URL
   }
   const wheels = makeWheels(join(root, 'public'), wheelsOf(packages, 'public'))
-  const [index, mirror] = [await serve(wheels), await serve(wheels)]
+  const index = await serve(wheels)
+  const mirror = await serve(wheels)
   const lab = await serve(makeWheels(join(root, 'private'), wheelsOf(packages, 'private')))
   const dir = join(root, 'study')
   writeProject(dir, packages, lab)
@@ -36,7 +37,8 @@ async function compare(t: ExecutionContext, seed: number): Promise<void> {
   const env = { UV_DEFAULT_INDEX: index, UV_CACHE_DIR: join(root, 'cache'), UV_PROJECT_ENVIRONMENT: venv }
   const uv = async (...words: string[]): Promise<unknown> =>
     await execa(join(environment!.path, 'bin', 'uv'), [...words, ...flags, '--python', environment!.python], {
-      ...{ cwd: dir, extendEnv: false },
+      cwd: dir,
+      extendEnv: false,
       env: { ...env, PATH: process.env['PATH'] ?? '', UV_PYTHON_DOWNLOADS: 'never' }
     })
   await uv('sync')
@@ -95,7 +97,8 @@ it(`${NEEDS} a rebuild of a package that providers have in the same version is i
     t.teardown(close)
     return { settings, sha256: wheels[0]?.sha256 }
   }
-  const [open, lab] = [await serve('public'), await serve('private')]
+  const open = await serve('public')
+  const lab = await serve('private')
   const dir = join(root, 'study')
   mkdirSync(dir)
   writeFileSync(join(dir, 'main.py'), 'import six\n')

@@ -221,7 +221,11 @@ async function pipelineAfterEdits(t: ExecutionContext, seed: number): Promise<vo
   for (let round = 0; round < ROUNDS; round++) {
     if (round > 0) story.push((await edit(rng, groups)).join(' + '))
     const steps = names.map((name, at) => ({
-      ...{ name, after: [], dir, env: project.env, job: jobOf(name, `job:${names[at - 1]}`) },
+      name,
+      after: [],
+      dir,
+      env: project.env,
+      job: jobOf(name, `job:${names[at - 1]}`),
       ...(name === 'embed' ? { map: { inputs: ['job:prepare/parts/*'], from: dir } } : {})
     }))
     const file = join(dir, 'steps.yaml')

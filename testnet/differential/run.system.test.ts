@@ -12,7 +12,8 @@ const PROGRAM = readFileSync(new URL('./run_program.py', import.meta.url), 'utf8
 const UPLOADED = ['a', 'b', 'src/a', 'src/b', 'src/deep/a', 'lib/a', 'lib/deep/a', 'lib/deep/er/two words', 'out/old']
 /** Folders that the program changes in one job, each with choices of its own. */
 const FOLDERS = ['0', '1', '2', '3', '4', '5']
-const [LEFT_BEHIND, DELETED] = ['swarm-left-behind.txt', 'swarm-deleted.txt']
+const LEFT_BEHIND = 'swarm-left-behind.txt'
+const DELETED = 'swarm-deleted.txt'
 
 /** What a folder holds, by paths whose bytes are read as Latin-1. */
 type Tree = Record<string, { mode?: string; link?: string }>
@@ -63,7 +64,8 @@ function only(tree: Tree, isWanted: (path: string) => boolean): Tree {
 
 it(`${NEEDS} the upload and the result of a job make the folder that a local run leaves`, async (t) => {
   for (const seed of seeds(t, [1, 2])) {
-    const [dir, output] = [project(seed), stage.output()]
+    const dir = project(seed)
+    const output = stage.output()
     const local = `${dir}-local`
     cpSync(dir, local, { recursive: true, verbatimSymlinks: true })
     execFileSync('python3', ['-S', 'main.py'], { cwd: local })
@@ -71,7 +73,9 @@ it(`${NEEDS} the upload and the result of a job make the folder that a local run
     const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, '--', 'python', 'main.py')
     t.is(code, 0, stdout + stderr)
     const result = join(output, stage.providers.find(({ name }) => existsSync(join(output, name)))?.name ?? '')
-    const [expected, returned, deleted] = [treeOf(local), treeOf(result), linesOf(result, DELETED)]
+    const expected = treeOf(local)
+    const returned = treeOf(result)
+    const deleted = linesOf(result, DELETED)
     // Only pipes and links that lead elsewhere may stay behind, and a note has to name each.
     const notes = linesOf(result, LEFT_BEHIND)
     const mayStay = (path: string): boolean =>

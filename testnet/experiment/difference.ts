@@ -48,7 +48,8 @@ export function compareCells(a: SummaryCell, b: SummaryCell): CellDifference {
   const rows = a.rows.flatMap((row): Difference[] => {
     const other = others.get(keyOf(row))
     const pairs = seeds.flatMap((seed): Array<[number, number]> => {
-      const [left, right] = [row.values[a.seeds.indexOf(seed)], other?.values[b.seeds.indexOf(seed)]]
+      const left = row.values[a.seeds.indexOf(seed)]
+      const right = other?.values[b.seeds.indexOf(seed)]
       return typeof left === 'number' && typeof right === 'number' ? [[left, right]] : []
     })
     if (pairs.length === 0) return []
@@ -62,7 +63,8 @@ function difference(
   { metric, statistic, unit }: Pick<Difference, 'metric' | 'statistic' | 'unit'>,
   pairs: ReadonlyArray<readonly [a: number, b: number]>
 ): Difference {
-  const [left, right] = [pairs.map(([value]) => value), pairs.map(([, value]) => value)]
+  const left = pairs.map(([value]) => value)
+  const right = pairs.map(([, value]) => value)
   const { value, low, high, least, most, n } = estimate(right.map((one, index) => one - (left[index] as number)))
   const isClear = low !== null && high !== null && (low > 0 || high < 0)
   const better = statistic === 'n' ? undefined : metricOf(metric)?.better

@@ -29,7 +29,8 @@ test('intervals of a p95 over runs have the true mean in them nine times in ten,
   // One look-up in twenty waits for a time limit, so the p95 of a run jumps between a round trip and that.
   const jumping = manyRuns(() => (stream.uniform() < 0.048 ? 10_000 : 50))
   for (const runs of [LEAST_RUNS, 10, 20]) {
-    const [usual, worst] = [coverage(smooth, runs, stream), coverage(jumping, runs, stream)]
+    const usual = coverage(smooth, runs, stream)
+    const worst = coverage(jumping, runs, stream)
     t.log(`${runs} runs: ${usual}, and ${worst} if the p95 jumps`)
     t.true(usual > 0.92 && usual < 0.98)
     t.true(worst > 0.88)

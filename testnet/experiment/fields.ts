@@ -10,7 +10,8 @@ import * as units from './units.ts'
 export function time(least = '1ms', most = '1000d', words: readonly string[] = []): z.ZodString {
   const besides = words.length === 0 ? '' : `, or ${words.join(' or ')}`
   const accepted = `a time from ${least} to ${most}, like 500ms, 90s, 10m, 2h or 1d${besides}`
-  const [low, high] = [units.timeMs(least), units.timeMs(most)]
+  const low = units.timeMs(least)
+  const high = units.timeMs(most)
   const pattern = new RegExp(`${units.TIME_PATTERN.source}${words.map((word) => `|^${word}$`).join('')}`)
   return z
     .string({ error: accepted })

@@ -16,7 +16,8 @@ export function fieldAndText(pair: string, flag: string): [field: string, text: 
  */
 export function valuesOf(text: string, flag: string): SweepValue[] {
   const texts = ['']
-  let [depth, quote] = [0, '']
+  let depth = 0
+  let quote = ''
   for (const sign of text) {
     const last = texts.length - 1
     if (sign === ',' && depth === 0 && quote === '') {

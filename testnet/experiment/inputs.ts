@@ -83,7 +83,8 @@ function isSwarms(file: string): boolean {
 }
 
 function commonFolder(a: string, b: string): string {
-  const [left, right] = [a.split(sep), b.split(sep)]
+  const left = a.split(sep)
+  const right = b.split(sep)
   const length = left.findIndex((part, index) => part !== right[index])
   return (length === -1 ? left : left.slice(0, length)).join(sep) || sep
 }

@@ -28,7 +28,8 @@ test('rules of a module choose whom a look-up asks and when it ends', (t) => {
     world.run(20_000)
     return seen
   }
-  const [quick, usual] = [requests({ lookup: () => ({ next }) }), requests({})]
+  const quick = requests({ lookup: () => ({ next }) })
+  const usual = requests({})
   t.is(quick.length, 40)
   t.true(
     quick.every(({ found }) => found.length >= 6 && found.length <= 8),

@@ -23,7 +23,13 @@ test('a report shows nodes of every class, and not only the first ones', (t) => 
 test('sessions are those of the nodes that were asked for', (t) => {
   const event = (atMs: number, node: number, kind: 'up' | 'crash') => ({ t: atMs, node, event: kind, identity: 0 })
   const schedule = {
-    ...{ format: 'swarm-churn/1' as const, model: 'none', seed: 1, nodes: 4, durationMs: 10, classes: [], zones: [] },
+    format: 'swarm-churn/1' as const,
+    model: 'none',
+    seed: 1,
+    nodes: 4,
+    durationMs: 10,
+    classes: [],
+    zones: [],
     online: [0, 3],
     events: [event(2, 3, 'crash'), event(4, 1, 'up'), event(5, 3, 'up')]
   }

@@ -152,7 +152,8 @@ function latencySpec(given: LatencyFile, files: Files, at: LocateField): sim.Lat
     case 'constant':
       return { type: 'constant', ms: timeMs(given.delay) }
     case 'uniform': {
-      const [leastMs, mostMs] = [timeMs(given.least), timeMs(given.most)]
+      const leastMs = timeMs(given.least)
+      const mostMs = timeMs(given.most)
       if (mostMs < leastMs)
         throw new UsageError(
           `${at(['network', 'latency', 'most'])}: ${given.most} is not accepted; use a time of at least ${given.least}`

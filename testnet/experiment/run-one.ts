@@ -20,7 +20,8 @@ export async function runOne(task: RunTask, options: SimulateOptions = {}): Prom
     ...(memoryBytes === undefined ? {} : { memoryBytes }),
     ...(untilMs === undefined ? {} : { untilMs })
   }
-  const [startedAt, cpuAt] = [performance.now(), process.threadCpuUsage()]
+  const startedAt = performance.now()
+  const cpuAt = process.threadCpuUsage()
   const result = await simulate(scenario, task.seed, { ...limits, ...options })
   const cpu = process.threadCpuUsage(cpuAt)
   const { metrics, traceHash, events, endedMs, partial, violations, ends, schedule } = result

@@ -172,6 +172,7 @@ function compareRows(a: SummaryRow, b: SummaryRow): number {
     const place = (STATISTICS as readonly string[]).indexOf(statistic)
     return `${first} ${metric} ${String(place + 1).padStart(2, '0')}`
   }
-  const [left, right] = [rank(a), rank(b)]
+  const left = rank(a)
+  const right = rank(b)
   return left < right ? -1 : left > right ? 1 : 0
 }

@@ -16,8 +16,17 @@ const NOT_RUNNING = /not running|has ended|already ended/
 const NO_DIRECTORY = /missing/
 
 const needs = {
-  ...{ nodes: 1, cpus: 1, memoryMib: 100, diskMib: 0, termMs: 60_000, region: '' },
-  ...{ maxPriceMicroPerGpuHour: 0, acceptClaimed: false, ray: 'none', python: '', durationMs: 0 }
+  nodes: 1,
+  cpus: 1,
+  memoryMib: 100,
+  diskMib: 0,
+  termMs: 60_000,
+  region: '',
+  maxPriceMicroPerGpuHour: 0,
+  acceptClaimed: false,
+  ray: 'none',
+  python: '',
+  durationMs: 0
 }
 const job = { command: ['true'], needs, waitMs: 0 }
 const program = { job, dir: WORK, env: {} }
@@ -25,7 +34,12 @@ const missing = { ...program, dir: `${WORK}/missing` }
 const plan = {
   space: { lr: { type: 'float', min: 0, max: 1 } },
   searcher: { name: 'random', seed: 1 },
-  ...{ metric: 'loss', mode: 'min', trials: 1, parallel: 1, maxLosses: 0, maxFailures: 1 }
+  metric: 'loss',
+  mode: 'min',
+  trials: 1,
+  parallel: 1,
+  maxLosses: 0,
+  maxFailures: 1
 }
 const study = { plan, output: `${WORK}/new/study`, reportTimeoutMs: 1000 }
 const map = { inputs: ['a', 'b'], from: WORK, output: `${WORK}/new/map` }
@@ -36,8 +50,17 @@ const steps = [
 const service = { replicas: 2, port: 8000, maxRequests: 1, loadMs: 60_000 }
 const strangersJob = { command: 'true', only: 'nobody' }
 const statement = {
-  ...{ version: 1, id: 'forged', month: '2026-01', issuer: PEER, name: 'anna', peers: [PEER] },
-  ...{ totals: [], receipts: [], paid: [], disputed: [], unsigned: [] }
+  version: 1,
+  id: 'forged',
+  month: '2026-01',
+  issuer: PEER,
+  name: 'anna',
+  peers: [PEER],
+  totals: [],
+  receipts: [],
+  paid: [],
+  disputed: [],
+  unsigned: []
 }
 
 const PCR = '0'.repeat(64)
@@ -93,7 +116,12 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
     {
       body: {
         ...job,
-        ...{ name: 'fresh', env: {}, dryRun: false, confirm: false, output: `${WORK}/new/job`, reserveOutput: true },
+        name: 'fresh',
+        env: {},
+        dryRun: false,
+        confirm: false,
+        output: `${WORK}/new/job`,
+        reserveOutput: true,
         source: { dir: missing.dir }
       },
       error: NO_DIRECTORY

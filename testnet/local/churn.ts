@@ -113,10 +113,8 @@ class SchedulePlayer {
   async #prepare(): Promise<ChurnReport['prepared']> {
     const online = new Set(this.#schedule.online)
     const wrong = this.#places.filter((node, place) => this.#testnet.running(node) !== online.has(place))
-    const [started, stopped] = [
-      wrong.filter((node) => !this.#testnet.running(node)),
-      wrong.filter((node) => this.#testnet.running(node))
-    ]
+    const started = wrong.filter((node) => !this.#testnet.running(node))
+    const stopped = wrong.filter((node) => this.#testnet.running(node))
     await Promise.all(stopped.map(async (node) => await this.#testnet.stop(node)))
     await Promise.all(started.map(async (node) => await this.#testnet.start(node)))
     return { stopped: stopped.length, started: started.length }

@@ -24,7 +24,8 @@ it(`${NEEDS} homes meet in a closed network through the text of a public member`
     const { stdout } = await promisify(execFile)('nsenter', command, { env })
     return JSON.parse(stdout) as Record<string, unknown>
   }
-  const [[anna, ben], [hub]] = [net.homes, net.publicNodes] as unknown as [[Place, Place], [Place]]
+  const [anna, ben] = net.homes as unknown as [Place, Place]
+  const [hub] = net.publicNodes as unknown as [Place]
   const { invitation } = await at(anna, 'network', 'new', 'lab')
   t.like(await at(hub, 'join', String(invitation)), { connectedPeers: 0 }, 'nobody reaches a home from outside')
   const { invitation: reachable } = await at(hub, 'network')

@@ -23,14 +23,17 @@ let registries: ChildProcess[] = []
 
 /** The first provider, which the others join through, has only low ports. Its key is in a directory of root's. */
 async function prepare(nodes: readonly NodePlan[], dir: string): Promise<void> {
-  const [{ env, address }, secrets] = [nodes[0]!, join(dir, 'secrets')]
+  const { env, address } = nodes[0]!
+  const secrets = join(dir, 'secrets')
   mkdirSync(secrets, { mode: 0o700 })
   const { tlsCert, tlsKey } = makeCertificate(secrets, 'localhost')
   chmodSync(tlsKey, 0o600)
   Object.assign(env, {
     SWARM_LISTEN: `/ip4/${address}/tcp/401,/ip4/127.0.0.1/tcp/443/tls/ws`,
     SWARM_ANNOUNCE: `/ip4/${address}/tcp/401,/dns/localhost/tcp/443/tls/ws`,
-    ...{ SWARM_TLS_CERT: tlsCert, SWARM_TLS_KEY: tlsKey, SWARM_METRICS_PORT: '90' }
+    SWARM_TLS_CERT: tlsCert,
+    SWARM_TLS_KEY: tlsKey,
+    SWARM_METRICS_PORT: '90'
   })
   registries = await startServers({ nodes }, '_registry-main.ts', REGISTRY.split(':')[1]!)
 }
@@ -103,7 +106,8 @@ else:
 `
 
 it(`${TITLE} two members read a streaming dataset, and talk over WireGuard`, async (t) => {
-  const [corpus, content] = [stage.folder(''), randomBytes(3 << 20)]
+  const corpus = stage.folder('')
+  const content = randomBytes(3 << 20)
   writeFileSync(join(corpus, 'a.bin'), content)
   const { output } = await run(['--nodes', '2', '--per-node', '--data', `corpus=${corpus}`], EXCHANGE)
   const [file = ''] = globSync(`${output}/*/digests`)

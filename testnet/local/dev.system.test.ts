@@ -15,7 +15,8 @@ test.before(async () => {
 test.after.always(async () => await (stage as Stage | undefined)?.down())
 
 function project() {
-  const [dir, output] = [stage.folder('print("first")'), stage.output()]
+  const dir = stage.folder('print("first")')
+  const output = stage.output()
   const flags = ['--ray', 'none', '--cpus', '1', '--memory', '500MB', '--output', output, ...PATIENT_FLAGS]
   const dev = async (...args: string[]) => await stage.start(stage.requester, ['dev', ...args], dir).ended
   const save = (name: string, text: string): void => writeFileSync(join(dir, name), text)

@@ -51,7 +51,9 @@ async function setUp(t: ExecutionContext) {
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const anna = await network.start('anna', 'requester')
   const disk = mkdtempSync(join(tmpdir(), 'swarm-forget-'))
-  const [dataDir, temporary, rows] = [join(disk, 'data'), join(disk, 'tmp'), join(network.dir, 'rows')] as const
+  const dataDir = join(disk, 'data')
+  const temporary = join(disk, 'tmp')
+  const rows = join(network.dir, 'rows')
   for (const folder of [dataDir, temporary, rows]) mkdirSync(folder, { mode: 0o700 })
   writeFileSync(join(rows, 'rows'), planted.data)
   const requirements = join(network.dir, 'requirements.txt')
@@ -59,10 +61,19 @@ async function setUp(t: ExecutionContext) {
   const env = testnetEnvironment({
     ...makeIndex(join(network.dir, 'wheels'), [{ name: planted.package, version: '1.0', text: 'value = 1\n' }]),
     ...confineSetting('provider'),
-    ...{ TMPDIR: temporary, SWARM_DATA_DIR: dataDir, SWARM_ENVIRONMENTS_DIR: join(disk, 'environments') },
-    ...{ SWARM_NETWORK: network.name, SWARM_PROFILE: 'testnet', SWARM_MDNS: 'false', SWARM_ALLOW: '*' },
-    ...{ SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0', SWARM_BOOTSTRAP: anna.provider.view().settings.addrs[0]! },
-    ...{ SWARM_LOG_LEVEL: 'debug', SWARM_PACKAGE_INDEXES: ',', SWARM_CPUS: '1', SWARM_MEMORY_MIB: '2048' }
+    TMPDIR: temporary,
+    SWARM_DATA_DIR: dataDir,
+    SWARM_ENVIRONMENTS_DIR: join(disk, 'environments'),
+    SWARM_NETWORK: network.name,
+    SWARM_PROFILE: 'testnet',
+    SWARM_MDNS: 'false',
+    SWARM_ALLOW: '*',
+    SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
+    SWARM_BOOTSTRAP: anna.provider.view().settings.addrs[0]!,
+    SWARM_LOG_LEVEL: 'debug',
+    SWARM_PACKAGE_INDEXES: ',',
+    SWARM_CPUS: '1',
+    SWARM_MEMORY_MIB: '2048'
   })
   let kill = async (): Promise<void> => {}
   const start = (): void => {
@@ -98,9 +109,14 @@ async function setUp(t: ExecutionContext) {
     const submission = await network.submission(
       { 'main.py': PROGRAM },
       {
-        ...{ name: planted.name, needs: wanted, command: ['python3', 'main.py', planted.command, end] },
-        ...{ env: { TOKEN: planted.variable }, data: [{ name: planted.dataName, path: rows }] },
-        ...{ output: mkdtempSync(join(network.dir, 'output-')), times: { bidsMs: 50_000, startMs: 110_000 }, ...more }
+        name: planted.name,
+        needs: wanted,
+        command: ['python3', 'main.py', planted.command, end],
+        env: { TOKEN: planted.variable },
+        data: [{ name: planted.dataName, path: rows }],
+        output: mkdtempSync(join(network.dir, 'output-')),
+        times: { bidsMs: 50_000, startMs: 110_000 },
+        ...more
       }
     )
     return (await node.submit(submission)).job

@@ -20,7 +20,10 @@ it(`${NEEDS} [needs gcc, git history] GPUs are leased only together, also to a r
   // These files never change, so the node need not copy them before it starts.
   const inPlace = { COPY_OF_SWARM: join(released, '../../../..') }
   const stage = await Stage.up({
-    ...{ providers: 1, requesters: 1, cpus: 2, memoryMib: 3000 },
+    providers: 1,
+    requesters: 1,
+    cpus: 2,
+    memoryMib: 3000,
     env: (_, role): Record<string, string> => (role === 'provider' ? env : inPlace),
     main: (_, role) => (role === 'provider' ? fileURLToPath(new URL('_gpu-main.ts', import.meta.url)) : released)
   })

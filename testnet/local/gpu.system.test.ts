@@ -19,7 +19,11 @@ test.before(async () => {
   if (!canRun) return
   machine = await GpuMachine.start()
   stage = await Stage.up({
-    ...{ providers: 1, requesters: 1, seed: 13, cpus: 2, memoryMib: 3000 },
+    providers: 1,
+    requesters: 1,
+    seed: 13,
+    cpus: 2,
+    memoryMib: 3000,
     env: (_, role): Record<string, string> =>
       role === 'provider' ? { ...machine.env, SWARM_CPU_UNIT_CORES: '1' } : {},
     main: (_, role) => (role === 'provider' ? machine.main : undefined)

@@ -80,7 +80,8 @@ it(`${NEEDS} two homes with the same private address reach each other once both 
 
 it(`${NEEDS} packets between two lines take as long as was asked for`, async (t) => {
   const { homes, nodes } = await lab(t, ['easy'], 1, { delayMs: () => 40 })
-  const [home, node] = [homes[0], nodes[0]] as [(typeof homes)[0], (typeof nodes)[0]]
+  const home = homes[0]!
+  const node = nodes[0]!
   // The first exchange also has to find the other one's hardware address.
   for (const text of ['where?', 'where?']) {
     const startedAt = performance.now()

@@ -58,7 +58,8 @@ async function exited(node: NodePlan): Promise<string> {
 
 it(`${NEEDS} what a program saves at SIGTERM leaves the machine, even while no other provider is free`, async (t) => {
   const { requester, testnet } = stage
-  const [first, second] = [testnet.node(0), testnet.node(1)]
+  const first = testnet.node(0)
+  const second = testnet.node(1)
   await stage.swarm(second, 'provider', 'pause')
   const run = stage.start(requester, stage.program(CHAIN, ['--min-nodes', '1']))
   await run.waitFor('stdout', /begins at 0/)

@@ -23,7 +23,8 @@ test('[needs root] nodes of one local network find each other by mDNS, without a
     await testnet.down()
     rmSync(dir, { recursive: true, force: true })
   })
-  const [stays, comes] = [testnet.node(0), testnet.node(1)]
+  const stays = testnet.node(0)
+  const comes = testnet.node(1)
   await testnet.stop(comes)
   rmSync(comes.dataDir, { recursive: true })
   const { peer } = await testnet.start(comes, [])

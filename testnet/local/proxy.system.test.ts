@@ -15,8 +15,11 @@ import { cliMain, inNamespace, testnetEnvironment, until } from './process.ts'
 
 const it = spawnSync('tinyproxy', ['-v']).error === undefined ? withRoot : test.serial.skip
 
-const [OUTSIDE, INSIDE] = [`swp-${process.pid}-out`, `swp-${process.pid}-in`]
-const [HUB, PROXY, PASSWORD] = ['203.0.113.1', '10.54.6.1', 'open-sesame']
+const OUTSIDE = `swp-${process.pid}-out`
+const INSIDE = `swp-${process.pid}-in`
+const HUB = '203.0.113.1'
+const PROXY = '10.54.6.1'
+const PASSWORD = 'open-sesame'
 
 /** Like most firewalls, this one drops silently. */
 async function makeNetwork(): Promise<void> {

@@ -8,7 +8,8 @@ import { ensureEnvironment } from '../../node/lease/environment/environment.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { makeIndex } from './_wheels.ts'
 
-const [NEW, OLD] = ['3.12', '3.11'] as const
+const NEW = '3.12'
+const OLD = '3.11'
 
 const folder = mkdtempSync(join(tmpdir(), 'swarm-python-'))
 let stage: Stage

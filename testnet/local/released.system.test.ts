@@ -79,7 +79,11 @@ const publicProvider = (index: number): Record<string, string> => ({
 
 it(`${TITLE} nodes of 0.1.0 run jobs with new ones, whoever asks and whoever initiates the tunnels`, async (t) => {
   const main = unpackRelease(t, '0.1.0')
-  const [home, requester, first, released, last] = [0, 1, 2, 3, 4]
+  const home = 0
+  const requester = 1
+  const first = 2
+  const released = 3
+  const last = 4
   const stage = await Stage.up(
     {
       providers: 1,
@@ -176,7 +180,8 @@ async function bothWays(t: ExecutionContext, release: Release, ...rounds: Check[
     })
   })
   t.teardown(() => stage.down())
-  const [current, released] = [stage.testnet.node(0), stage.testnet.node(1)]
+  const current = stage.testnet.node(0)
+  const released = stage.testnet.node(1)
   for (const checks of rounds) {
     for (const [from, to] of [
       [current, released],

@@ -89,7 +89,8 @@ it(`${NEEDS} a restored result equals what the script left`, async (t) => {
 
 it(`${NEEDS} with declared inputs, everything that the script depends on still runs it again`, async (t) => {
   await leaveOneProvider()
-  const [dir, data] = [stage.folder(''), stage.folder('1')]
+  const dir = stage.folder('')
+  const data = stage.folder('1')
   for (const name of ['a.c', 'named.txt', 'patched.cfg']) writeFileSync(join(dir, name), '1')
   const setup = `${RANDOM}; cat named.txt; echo more >> *.cfg`
   const flags = ['--setup', setup, '--setup-inputs', '*.c', '--data', `d=${data}`]

@@ -7,12 +7,27 @@ import { until } from './process.ts'
 
 /** Only the largest GPU and one of the others hold it: 22 and 14 layers. */
 const split = {
-  ...{ layers: 36, layerMib: 1024, memberMib: 256, firstMib: 0, lastMib: 0, data: 'model', firstHasData: false },
+  layers: 36,
+  layerMib: 1024,
+  memberMib: 256,
+  firstMib: 0,
+  lastMib: 0,
+  data: 'model',
+  firstHasData: false,
   token: { roundTrips: 1, readMib: 30_000 }
 }
 const needs = {
-  ...{ nodes: 1, cpus: 1, memoryMib: 800, region: '', maxPriceMicroPerGpuHour: 0, durationMs: 0, termMs: 600_000 },
-  ...{ ray: 'none', python: '', acceptClaimed: true, gpus: { models: [], minMemoryGb: 38, maxMemoryGb: 0, count: 1 } }
+  nodes: 1,
+  cpus: 1,
+  memoryMib: 800,
+  region: '',
+  maxPriceMicroPerGpuHour: 0,
+  durationMs: 0,
+  termMs: 600_000,
+  ray: 'none',
+  python: '',
+  acceptClaimed: true,
+  gpus: { models: [], minMemoryGb: 38, maxMemoryGb: 0, count: 1 }
 }
 const job = { needs, split, command: ['python', 'main.py'], times: { bidsMs: 10_000, startMs: 110_000 } }
 
@@ -53,8 +68,16 @@ it(`${NEEDS} a replacement for rank 0 takes its layers and resumes from its chec
   t.timeout(3 * TIMEOUT_MS)
   const { requester, testnet } = stage
   const json = {
-    ...{ ...job, needs: { ...needs, minNodes: 1 }, split: { ...split, layers: 23 }, name: 'train', env: {} },
-    ...{ source: { dir: stage.folder(TRAINING) }, output: stage.output(), waitMs: 0, dryRun: false, confirm: false }
+    ...job,
+    needs: { ...needs, minNodes: 1 },
+    split: { ...split, layers: 23 },
+    name: 'train',
+    env: {},
+    source: { dir: stage.folder(TRAINING) },
+    output: stage.output(),
+    waitMs: 0,
+    dryRun: false,
+    confirm: false
   }
   const { job: id } = await answer(testnet.client(requester).jobs.$post({ json }))
   const { view, lead } = await stage.waitForProgram(requester, id)

@@ -21,8 +21,17 @@ print(hashlib.sha256(half).hexdigest())
 `
 const split = { layers: 2, layerMib: 10_000, memberMib: 0, firstMib: 0, lastMib: 0, data: 'model', firstHasData: false }
 const needs = {
-  ...{ nodes: 1, cpus: 1, memoryMib: 800, region: '', maxPriceMicroPerGpuHour: 0, durationMs: 0, termMs: 600_000 },
-  ...{ ray: 'none', python: '', acceptClaimed: true, gpus: { models: [], minMemoryGb: 20, maxMemoryGb: 0, count: 1 } }
+  nodes: 1,
+  cpus: 1,
+  memoryMib: 800,
+  region: '',
+  maxPriceMicroPerGpuHour: 0,
+  durationMs: 0,
+  termMs: 600_000,
+  ray: 'none',
+  python: '',
+  acceptClaimed: true,
+  gpus: { models: [], minMemoryGb: 20, maxMemoryGb: 0, count: 1 }
 }
 
 let stage: Stage
@@ -50,9 +59,18 @@ test.after.always(async () => {
 async function run(t: ExecutionContext, path: string): Promise<number> {
   const { requester, providers, testnet } = stage
   const json = {
-    ...{ name: 'halves', needs, split, command: ['python', 'main.py'], source: { dir: stage.folder(PROGRAM) } },
-    ...{ data: [{ name: 'model', path }], env: {}, output: stage.output(), dryRun: false, confirm: false },
-    ...{ waitMs: TIMEOUT_MS, times: { bidsMs: 10_000, startMs: 110_000 } }
+    name: 'halves',
+    needs,
+    split,
+    command: ['python', 'main.py'],
+    source: { dir: stage.folder(PROGRAM) },
+    data: [{ name: 'model', path }],
+    env: {},
+    output: stage.output(),
+    dryRun: false,
+    confirm: false,
+    waitMs: TIMEOUT_MS,
+    times: { bidsMs: 10_000, startMs: 110_000 }
   }
   const { job } = await answer(testnet.client(requester).jobs.$post({ json }))
   await stage.waitForEnd(requester, job)

@@ -8,7 +8,8 @@ import { engineWheels, MODELS, SplitStage } from './_split-stage.ts'
 import { NEEDS, test } from './_stage.ts'
 import { inNamespace, until } from './process.ts'
 
-const [PROMPT, TOKENS] = ['sea', 12]
+const PROMPT = 'sea'
+const TOKENS = 12
 
 /** The answer of `llama-server` alone, without Swarm and RPC. */
 async function unsplitText(stage: SplitStage): Promise<string> {

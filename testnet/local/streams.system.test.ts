@@ -67,7 +67,10 @@ async function up(
   wheels = ''
 ): Promise<Stage> {
   const stage = await Stage.up({
-    ...{ requesters: 1, seed: 61, memoryMib: 1500, ...options },
+    requesters: 1,
+    seed: 61,
+    memoryMib: 1500,
+    ...options,
     env: (...node) => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: environments.path, ...options.env?.(...node) })
   })
   t.teardown(() => stage.down())

@@ -74,7 +74,8 @@ it(`${NEEDS} only changes go to an own machine, whatever the last job did to its
   symlinkSync('file2.txt', projectFile(dir, 3))
   const inodes = (): number[] =>
     globSync(`${own.dataDir}/upload-cache/tree-*/files/part3/*`).map((file) => statSync(file).ino)
-  const [before, archives] = [inodes(), archivesAt(own)]
+  const before = inodes()
+  const archives = archivesAt(own)
   t.true((await upload(t, own)) < 0.1)
   t.is(before.length, 50)
   t.deepEqual(inodes(), before, 'unchanged files were not unpacked again')

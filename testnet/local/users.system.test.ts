@@ -268,7 +268,8 @@ it(`${NEEDS} the dashboard starts on request, needs its cookie, accepts only its
 function asUser(place: NodePlan, home: string, cwd: string, args: string[]): Running {
   const { SWARM_NETWORK = '', SWARM_PROFILE = '', SWARM_MDNS = '' } = place.env
   const { address, peer } = { address: stage.requester.address, peer: stage.peerOf(stage.requester) }
-  const [repository, bin] = [join(stage.dir, 'repository'), join(stage.dir, 'bin')]
+  const repository = join(stage.dir, 'repository')
+  const bin = join(stage.dir, 'bin')
   for (const folder of [repository, bin]) mkdirSync(folder, { recursive: true })
   const binds = `mount --bind ${root} ${repository} && mount --bind ${dirname(process.execPath)} ${bin} && exec "$@"`
   const env = [

@@ -55,7 +55,9 @@ test.after.always(async () => {
 
 it(`${NEEDS} a job reaches the internet but no network of its hosts, and only its program has its secrets`, async (t) => {
   const { requester, testnet } = stage
-  const [password, key, token] = [new Canary(), new Canary(), new Canary()]
+  const password = new Canary()
+  const key = new Canary()
+  const token = new Canary()
   const all = [password, key, token]
   // People keep such a file beside the program. It must not be sent with the working directory.
   const folder = stage.folder(PROGRAM)

@@ -154,7 +154,8 @@ function cdfPoint(x: number, values: readonly DistributionValue[]): Point {
 }
 
 function partUpTo(x: number, cdf: DistributionValue['cdf']): number {
-  let [from, to] = [0, cdf.length]
+  let from = 0
+  let to = cdf.length
   while (from < to) {
     const middle = (from + to) >> 1
     if ((cdf[middle]?.[0] ?? Infinity) <= x) from = middle + 1

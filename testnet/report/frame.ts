@@ -59,7 +59,8 @@ function legend(series: readonly string[]): { height: number; drawn: string } {
   if (series.length < 2) return { height: 0, drawn: '' }
   const more = series.length - MAX_SERIES
   const names = [...series.slice(0, MAX_SERIES), ...(more > 0 ? [`and ${more} more in the table`] : [])]
-  let [x, row] = [LEGEND_LEFT, 0]
+  let x = LEGEND_LEFT
+  let row = 0
   const drawn = names.map((name, index) => {
     const width = KEY + 20 + name.length * CHARACTER
     if (x > LEGEND_LEFT && x + width > WIDTH) [x, row] = [LEGEND_LEFT, row + 1]
@@ -80,7 +81,8 @@ function drawStretches({ x }: Axes, stretches: readonly Stretch[]): string {
   return stretches
     .filter(({ from, to }) => to > x.low && from < x.high)
     .map(({ from, to, name }) => {
-      const [left, right] = [Math.max(LEFT, x.at(from)), Math.min(RIGHT, x.at(to))]
+      const left = Math.max(LEFT, x.at(from))
+      const right = Math.min(RIGHT, x.at(to))
       const width = Math.max(2, right - left)
       const box = element('rect', { class: 'stretch', x: left, y: TOP, width, height: BOTTOM - TOP })
       const isNearEnd = left > RIGHT - 120

@@ -29,7 +29,8 @@ const UNKNOWN_NOISE = 0.02
  * neighbours, and do not spread over the whole scale.
  */
 export function colourScale(values: readonly number[], noise?: number): (value: number) => number {
-  const [low, high] = [Math.min(...values), Math.max(...values)]
+  const low = Math.min(...values)
+  const high = Math.max(...values)
   const least = noise ?? UNKNOWN_NOISE * Math.max(Math.abs(low), Math.abs(high))
   const step = Math.max((high - low) / STEPS, least)
   const first = (low + high - STEPS * step) / 2
@@ -38,14 +39,17 @@ export function colourScale(values: readonly number[], noise?: number): (value: 
 
 /** Draws a heat map as SVG. Each field shows its value, so that colour is not the only information. */
 export function heatMap({ name, xName, yName, columns, rows, value, spread, noise }: HeatMap): string {
-  const [left, bottom] = [LEFT + 24, HEIGHT - 44]
-  const [width, height] = [(RIGHT - left) / columns.length, (bottom - TOP) / rows.length]
+  const left = LEFT + 24
+  const bottom = HEIGHT - 44
+  const width = (RIGHT - left) / columns.length
+  const height = (bottom - TOP) / rows.length
   const all = rows.flatMap((_, row) => columns.flatMap((_, column) => value(row, column) ?? []))
   const colourOf = colourScale(all, noise)
   const field = (row: number, column: number): string => {
     const found = value(row, column)
     const colour = found === null ? -1 : colourOf(found)
-    const [x, y] = [left + column * width, TOP + row * height]
+    const x = left + column * width
+    const y = TOP + row * height
     const text = formatNumber(found)
     const rect = element(
       'rect',

@@ -58,9 +58,11 @@ function axesOf({ xKind = 'linear', isPart = false, xName, yName }: LinePlot, li
   const points = lines.flatMap((line) => line.points)
   const xs = points.map(({ x }) => x)
   const ys = points.flatMap(({ y, low, high }) => [y, low ?? y, high ?? y]).filter(Number.isFinite)
-  const [left, right] = [least(xs), most(xs)]
+  const left = least(xs)
+  const right = most(xs)
   const x = xScale(xKind, left, right)
-  const [bottom, top] = [least(ys), most(ys)]
+  const bottom = least(ys)
+  const top = most(ys)
   // The y axis begins at 0, unless all values are far from 0 and their differences would be too small to see.
   const floor = bottom > 0.6 * top && bottom < top ? bottom : Math.min(0, bottom)
   const y = isPart ? linear(0, 1, BOTTOM, TOP) : linear(floor, top, BOTTOM, TOP)

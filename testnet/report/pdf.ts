@@ -113,10 +113,12 @@ function drawShape(document: Document, name: string, attributes: Attributes): vo
   else if (name === 'circle') document.circle(at('cx'), at('cy'), at('r'))
   else return
   const colour = (value = 'none'): string => (value === 'currentColor' ? (attributes['color'] ?? 'black') : value)
-  const [fill, stroke] = [colour(attributes['fill']), colour(attributes['stroke'])]
+  const fill = colour(attributes['fill'])
+  const stroke = colour(attributes['stroke'])
   document.opacity(numberIn(attributes, 'opacity', 1))
   if (stroke !== 'none') {
-    const [cap, join] = [attributes['stroke-linecap'], attributes['stroke-linejoin']]
+    const cap = attributes['stroke-linecap']
+    const join = attributes['stroke-linejoin']
     document.lineWidth(numberIn(attributes, 'stroke-width', 1))
     if (cap === 'round') document.lineCap(cap)
     if (join === 'round') document.lineJoin(join)

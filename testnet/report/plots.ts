@@ -77,7 +77,8 @@ function heat(row: SummaryRow, summary: Summary, [down, across]: [string, string
   const values = (field: string): string[] => [
     ...new Set(summary.cells.map(({ parameters }) => String(parameters[field])))
   ]
-  const [rows, columns] = [values(down), values(across)]
+  const rows = values(down)
+  const columns = values(across)
   const { unit, factor } = displayUnit(
     row.unit,
     Math.max(...summary.cells.map((cell) => find(cell.rows, row)?.value ?? 0))

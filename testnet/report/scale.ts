@@ -24,7 +24,8 @@ export function linear(low: number, high: number, from: number, to: number, roun
 
 /** A logarithmic scale. Values at or below 0 have no logarithm and are placed at the lower end. */
 export function logarithmic(low: number, high: number, from: number, to: number): Scale {
-  const [least, most] = [Math.log10(low), Math.log10(Math.max(high, low * 1.001))]
+  const least = Math.log10(low)
+  const most = Math.log10(Math.max(high, low * 1.001))
   const at = (value: number): number =>
     from + (Math.max(0, Math.log10(Math.max(value, low)) - least) / (most - least)) * (to - from)
   const parts = most - least < 1.5 ? [1, 2, 5] : most - least < 4 ? [1, 3] : [1]

@@ -39,7 +39,8 @@ export function phasesOf(scenarios: readonly Scenario[]): string {
   const names = { initMs: 'init', transitionMs: 'transition', measureMs: 'measured' } as const
   const texts = (Object.keys(names) as Array<keyof typeof names>).map((phase) => {
     const all = scenarios.map(({ phases }) => phases[phase])
-    const [least, most] = [Math.min(...all), Math.max(...all)]
+    const least = Math.min(...all)
+    const most = Math.max(...all)
     return `${names[phase]} ${formatSpan(least)}${most > least ? ` to ${formatSpan(most)}` : ''}`
   })
   return texts.join(', ')

@@ -44,7 +44,8 @@ ava.before(async (t) => {
   await output(['python3', '-m', 'pip', 'download', '--no-deps', '-d', wheels, ...wanted])
   const minor = await output(['/usr/bin/python3', '-c', 'import sysconfig; print(sysconfig.get_python_version())'])
   makeChannel(join(site.folder, 'conda'), pythonPackages(minor.trim()))
-  const [hubPort, condaPort] = [site.ports.take(), site.ports.take()]
+  const hubPort = site.ports.take()
+  const condaPort = site.ports.take()
   await serve('_hub-main.ts', String(hubPort))
   await serve('_folder-main.ts', String(condaPort), join(site.folder, 'conda'))
   const env = {
@@ -74,7 +75,12 @@ async function projectOf(only: string, files: Record<string, string>) {
   const swarm = (...args: string[]): Promise<string> => output(command('swarm', ...args))
   const submit = ['run', '-y', '--only', only, '--name', name, '--output', results, '--max-time', '5m']
   return {
-    ...{ name, only, dir, command, swarm, submit },
+    name,
+    only,
+    dir,
+    command,
+    swarm,
+    submit,
     job: (...args: string[]) => swarm(...submit, ...args),
     /** The names and contents of the returned `.out` files. */
     returned: () =>

@@ -9,7 +9,8 @@ const RUN = ['run', '-y', '--ray', 'none', '--cpus', '1', '--memory', '300MB']
 
 test(`a container offers only after consent, only to friends, and only what it has ${NEEDS}`, async (t) => {
   const site = siteOf(t)
-  const [pod, laptop] = [await site.container('pod'), await site.root('laptop')]
+  const pod = await site.container('pod')
+  const laptop = await site.root('laptop')
   await pod.start('--allow', 'everyone')
   const before = await pod.json<NodeStatus>('status')
   t.false(before.provider.settings.offering)
@@ -59,7 +60,8 @@ withHistory(
   `a friend with 0.3.0 neither gets such a provider nor waits for it ${NEEDS} [needs git history]`,
   async (t) => {
     const site = siteOf(t)
-    const [lab, old] = [await site.user('lab'), await site.root('old')]
+    const lab = await site.user('lab')
+    const old = await site.root('old')
     const main = unpackRelease(t, '0.3.0')
     const released = (...args: string[]): string[] => old.command([process.execPath, main, ...args])
     await Promise.all([lab.start('--sandbox', 'process'), output(released('start', '--detach', '--no-offer'))])

@@ -21,7 +21,8 @@ print("result", size >> 20, peer == connection.makefile().read(), peer != connec
 test(`Ray runs on two users' nodes, with the same ports on both ${NEEDS}`, async (t) => {
   const site = siteOf(t)
   const env = { SWARM_SANDBOX: 'process' }
-  const [first, second] = [await site.user('first', { env }), await site.user('second', { env })]
+  const first = await site.user('first', { env })
+  const second = await site.user('second', { env })
   await Promise.all([first.start(), second.start()])
   await second.invite(first)
   await first.write({ 'main.py': PROGRAM })
@@ -31,7 +32,8 @@ test(`Ray runs on two users' nodes, with the same ports on both ${NEEDS}`, async
 test(`a local wheel is installed on members whose paths differ ${NEEDS}`, async (t) => {
   const site = siteOf(t)
   const env = { SWARM_SANDBOX: 'process' }
-  const [first, second] = [await site.user('first', { env }), await site.user('second', { env })]
+  const first = await site.user('first', { env })
+  const second = await site.user('second', { env })
   await Promise.all([first.start(), second.start()])
   await second.invite(first)
   makeWheels(first.place.project, [{ name: 'tiny', version: '1.7', sizeBytes: 1 }])

@@ -27,7 +27,8 @@ with socket.socket(socket.AF_UNIX) as api:
 test(`a user and a container join with one token, share a job, and stop when it is revoked ${NEEDS}`, async (t) => {
   const site = siteOf(t)
   const env = { SWARM_NETWORK: '', SWARM_SANDBOX: 'process' }
-  const [lab, pod] = [await site.user('lab', { env }), await site.container('pod', { env })]
+  const lab = await site.user('lab', { env })
+  const pod = await site.container('pod', { env })
   const owner = await (await site.root('laptop')).start('--no-offer')
   const token = (await owner.ok('token', 'create', '--mine')).trim()
   const start = (machine: TestMachine): string[] =>

@@ -52,7 +52,8 @@ export async function checkDeterminism(
     options.onProgress?.(a.nowMs, durationMs(scenario), a.events + b.events)
     await yieldToOthers()
   }
-  const [first, second] = [a.finish(), b.finish()]
+  const first = a.finish()
+  const second = b.finish()
   const metric = differingMetric(first.metrics, second.metrics)
   const difference = compare(logs[0], logs[1], a)
   const divergence =
@@ -125,7 +126,8 @@ function compare(a: Log, b: Log, run: Run): Divergence | undefined {
   while (at < length && at < a.length && at < b.length && Object.is(a.values[at], b.values[at])) at++
   if (at >= length) return undefined
   const begin = at - (at % WIDTH)
-  const [first, second] = [a.entry(begin, run), b.entry(begin, run)]
+  const first = a.entry(begin, run)
+  const second = b.entry(begin, run)
   const earlier = (second === undefined || (first?.atMs ?? Infinity) <= second.atMs ? first : second) as TraceEntry
   const { atMs, node, name } = earlier
   return { atMs, node, name, first, second }
@@ -134,9 +136,10 @@ function compare(a: Log, b: Log, run: Run): Divergence | undefined {
 /** Name of the first metric whose values differ. */
 function differingMetric(a: MetricValues, b: MetricValues): string | undefined {
   for (const group of ['counters', 'distributions', 'series', 'ratios'] as const) {
-    const [left, right]: Array<Record<string, unknown>> = [a[group], b[group]]
-    const names = [...new Set([...Object.keys(left as object), ...Object.keys(right as object)])].sort()
-    const differing = names.find((name) => JSON.stringify(left?.[name]) !== JSON.stringify(right?.[name]))
+    const left: Record<string, unknown> = a[group]
+    const right: Record<string, unknown> = b[group]
+    const names = [...new Set([...Object.keys(left), ...Object.keys(right)])].sort()
+    const differing = names.find((name) => JSON.stringify(left[name]) !== JSON.stringify(right[name]))
     if (differing !== undefined) return differing
   }
   return undefined

@@ -30,7 +30,9 @@ async function run(scenario: Scenario, options: SimulateOptions & { pinger?: Pin
 }
 
 test('the same seed gives the same run, another seed another', async (t) => {
-  const [a, b, c] = [await run(churning()), await run(churning()), await run(churning(), { seed: 2 })]
+  const a = await run(churning())
+  const b = await run(churning())
+  const c = await run(churning(), { seed: 2 })
   const plain = ({ pinger, ...result }: typeof a): string => JSON.stringify([result, pinger.arrived])
   t.true(plain(a) === plain(b))
   t.false(plain(a) === plain(c))

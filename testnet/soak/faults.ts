@@ -85,7 +85,12 @@ export class SoakFaults {
     const timeoutMs = patient(STOP_MS)
     const args = ['stop', '--force']
     const { code, stderr } = await runSwarm({
-      ...{ node, args, cwd: '/', env: {}, timeoutMs, signal },
+      node,
+      args,
+      cwd: '/',
+      env: {},
+      timeoutMs,
+      signal,
       onLine: () => {}
     })
     const leftMs = timeoutMs - (performance.now() - startMs)

@@ -61,9 +61,18 @@ async function store(
 
 function endedJob({ job, provider, startedAt, endedAt }: UsageReceipt, dataDir: string): HistoryEntry {
   const view: JobView = {
-    ...{ job, name: 'train', attempt: 1, phase: 'ended', trace: job.slice(2), nodes: 1, members: [] },
-    ...{ submittedAt: startedAt - HOUR_MS, startedAt, endedAt },
-    ...{ command: ['python', 'train.py'], output: join(dataDir, 'results', job) },
+    job,
+    name: 'train',
+    attempt: 1,
+    phase: 'ended',
+    trace: job.slice(2),
+    nodes: 1,
+    members: [],
+    submittedAt: startedAt - HOUR_MS,
+    startedAt,
+    endedAt,
+    command: ['python', 'train.py'],
+    output: join(dataDir, 'results', job),
     funnel: { seen: 2, matched: 2, asked: 2, answered: 2, bids: 2, refusals: [] },
     outcome: { cause: 'succeeded', exitCode: 0, signal: '', peer: provider, detail: '', lastLines: [] }
   }

@@ -48,11 +48,9 @@ async function main(): Promise<number> {
       json: { type: 'boolean', default: false }
     }
   })
-  const [minutes, seed, history] = [
-    count('minutes', values.minutes),
-    count('seed', values.seed),
-    count('history', values.history)
-  ]
+  const minutes = count('minutes', values.minutes)
+  const seed = count('seed', values.seed)
+  const history = count('history', values.history)
   const left = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.once(signal, () => left.abort(new Error('ended by a signal')))
@@ -62,8 +60,12 @@ async function main(): Promise<number> {
     print(`${pc.dim(`${((performance.now() - startMs) / 1000).toFixed(0).padStart(5)} s`)}  ${line}`)
   const report = await soak({
     // A soak removes what an earlier one left, so it needs a folder that is nobody else's.
-    ...{ dir: join(resolve(values.dir), 'swarm-soak'), seed, durationMs: minutes * 60_000, history },
-    ...{ onProgress, signal: left.signal }
+    dir: join(resolve(values.dir), 'swarm-soak'),
+    seed,
+    durationMs: minutes * 60_000,
+    history,
+    onProgress,
+    signal: left.signal
   })
   if (values.json) console.log(JSON.stringify(report))
   else console.log(reportText(report))

@@ -15,7 +15,10 @@ it(`${NEEDS} nodes with a year's history keep every job through a pull and a ful
   t.log(`seed ${SEED}`)
   try {
     const report = await soak({
-      ...{ dir, seed: SEED, durationMs: 5_000, history: 500 },
+      dir,
+      seed: SEED,
+      durationMs: 5_000,
+      history: 500,
       faults: ['pull', 'full-disk'],
       // The host of a virtual machine can be busy too, which nobody counts. A node that hangs is later still.
       lateAfterMs: 5_000,

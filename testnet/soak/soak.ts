@@ -24,7 +24,9 @@ import { answersFinding, type AnswersReport, type FaultTime, memoryFindings, wen
 import { Watch } from './watch.ts'
 
 /** Places of the nodes. */
-const [CLONED, SMALL, REQUESTER] = [0, 1, 2]
+const CLONED = 0
+const SMALL = 1
+const REQUESTER = 2
 /** Jobs that have not ended this long after the last one was submitted are lost. */
 const SETTLE_MS = 180_000
 /** Timers of nodes may be this late. */
@@ -71,7 +73,10 @@ export async function soak(options: SoakOptions): Promise<SoakReport> {
   const { dir, seed, history, onProgress } = options
   const clone = new Clone(join(dir, 'clone'))
   const shape = {
-    ...{ dir: join(dir, 'net'), providers: 2, requesters: 1, seed },
+    dir: join(dir, 'net'),
+    providers: 2,
+    requesters: 1,
+    seed,
     env: (index: number): Record<string, string> => (index === REQUESTER ? {} : { SWARM_REGION: regionOf(index) }),
     main: (index: number) => (index === CLONED ? clone.main : undefined)
   }
@@ -142,7 +147,13 @@ class Soak {
     const { signal, dir } = options
     this.#load = new Load({ client: testnet.client(testnet.node(REQUESTER)), dir: join(dir, 'jobs') })
     this.#faults = new SoakFaults({
-      ...{ testnet, clone, disk, copy, signal, cloned: testnet.node(CLONED), small: testnet.node(SMALL) },
+      testnet,
+      clone,
+      disk,
+      copy,
+      signal,
+      cloned: testnet.node(CLONED),
+      small: testnet.node(SMALL),
       hasRunOn: ({ index }, at) => this.#load.hasRun(regionOf(index), at)
     })
     this.#watch = new Watch(
@@ -211,8 +222,15 @@ class Soak {
     if (signal.aborted) this.#find('it was ended early')
     const ok = this.#findings.length === 0
     return {
-      ...{ ok, seed, minutes: durationMs / 60_000, history },
-      ...{ findings: this.#findings, faults: this.#done, skipped, answers, lines },
+      ok,
+      seed,
+      minutes: durationMs / 60_000,
+      history,
+      findings: this.#findings,
+      faults: this.#done,
+      skipped,
+      answers,
+      lines,
       logs: ok ? '' : keepLogs(this.#parts.testnet, join(this.#options.dir, LOGS)),
       jobs: { ended: this.#load.ended.length, lost: lost.length, unkept: failed.length - lost.length }
     }

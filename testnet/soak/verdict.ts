@@ -80,7 +80,8 @@ export function memoryFindings(memory: readonly Memory[]): string[] {
   return [...Map.groupBy(memory, ({ node }) => node)].flatMap(([node, samples]) => {
     const most = (isLate: boolean): number =>
       largest(samples.filter(({ atMs }) => atMs > half === isLate).map(({ mib }) => mib))
-    const [before, after] = [most(false), most(true)]
+    const before = most(false)
+    const after = most(true)
     if (before === 0 || after <= before * GROWTH + GROWTH_MIB) return []
     return [`the memory of ${node} grew from ${Math.round(before)} to ${Math.round(after)} MiB`]
   })

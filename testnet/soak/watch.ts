@@ -70,19 +70,25 @@ export class Watch {
 
   async #measure(node: NodePlan, atMs: number): Promise<void> {
     const pid = this.#testnet.pid(node)
-    const [nodeBefore, selfBefore, loopBefore] = [timesOf(pid), timesOf('self'), performance.eventLoopUtilization()]
-    const [startMs, busyBeforeMs, stillBeforeMs] = [performance.now(), machineBusyMs(), this.#stoodStillMs()]
+    const nodeBefore = timesOf(pid)
+    const selfBefore = timesOf('self')
+    const loopBefore = performance.eventLoopUtilization()
+    const startMs = performance.now()
+    const busyBeforeMs = machineBusyMs()
+    const stillBeforeMs = this.#stoodStillMs()
     const signal = AbortSignal.timeout(patient(HANGS_MS))
     await answer(this.#testnet.client(node).status.$get({}, { init: { signal } })).catch((error: unknown) => {
       if (!signal.aborted) throw error
     })
     const ms = performance.now() - startMs
-    const [nodeNow, selfNow] = [timesOf(pid), timesOf('self')]
+    const nodeNow = timesOf(pid)
+    const selfNow = timesOf('self')
     // While the soak itself is busy, for example with replacing a node's code, it cannot take the answer.
     const { active: activeMs } = performance.eventLoopUtilization(loopBefore)
     const selfMs = Math.max(activeMs, selfNow.waitedMs - selfBefore.waitedMs, this.#stoodStillMs() - stillBeforeMs)
     const excusedMs = nodeNow.waitedMs - nodeBefore.waitedMs + selfMs
-    const [ranMs, busyMs] = [nodeNow.ranMs - nodeBefore.ranMs, machineBusyMs() - busyBeforeMs]
+    const ranMs = nodeNow.ranMs - nodeBefore.ranMs
+    const busyMs = machineBusyMs() - busyBeforeMs
     if (this.#isOut(node)) return
     this.answers.push({ node: node.name, ms, lateMs: lateness({ ms, excusedMs, ranMs, busyMs }) })
     this.memory.push({ node: node.name, atMs, mib: residentMib(pid) })

@@ -115,19 +115,21 @@ export class Ranks {
     const network = `127.${randomInt(1, 255)}.${randomInt(256)}`
     const addresses = Array.from({ length: nodes }, (_, node) => `${network}.${node + 1}`)
     const common = {
-      ...{
-        SWARM_SYNC: mode === 'ddp' ? '' : mode,
-        MOCK_CUDA_DEVICES: `${gpus}`,
-        MASTER_ADDR: '127.0.0.1',
-        MASTER_PORT: `${this.#ports.take()}`
-      },
-      ...{ WORLD_SIZE: `${nodes * perNode}`, LOCAL_WORLD_SIZE: `${perNode}`, ...env }
+      SWARM_SYNC: mode === 'ddp' ? '' : mode,
+      MOCK_CUDA_DEVICES: `${gpus}`,
+      MASTER_ADDR: '127.0.0.1',
+      MASTER_PORT: `${this.#ports.take()}`,
+      WORLD_SIZE: `${nodes * perNode}`,
+      LOCAL_WORLD_SIZE: `${perNode}`,
+      ...env
     }
     const provider = (node: number, replacement: number): Rank[] =>
       Array.from({ length: perNode }, (_, local) =>
         this.#fork(script, {
           ...rankVariables({ rank: node, addresses, gpus: 0, isShared: true, env: {} }),
-          ...{ RANK: `${node * perNode + local}`, LOCAL_RANK: `${local}`, SWARM_SYNC_REPLACEMENT: `${replacement}` },
+          RANK: `${node * perNode + local}`,
+          LOCAL_RANK: `${local}`,
+          SWARM_SYNC_REPLACEMENT: `${replacement}`,
           ...common
         })
       )

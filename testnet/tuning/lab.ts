@@ -84,7 +84,11 @@ export class TuningLab {
   start({ layers, storage = mkdtempSync(join(this.data, 'storage-')), gpus = 0, env }: Tuning): Rank[] {
     const variables = {
       ...HYPERPARAMETERS,
-      ...{ SWARM_DATA: this.data, SWARM_OUTPUT: 'out', BASE_DATA: 'model', BASE_BITS: '16', ACTIVATION_BITS: 'full' },
+      SWARM_DATA: this.data,
+      SWARM_OUTPUT: 'out',
+      BASE_DATA: 'model',
+      BASE_BITS: '16',
+      ACTIVATION_BITS: 'full',
       ...(layers === undefined ? {} : { SWARM_SPLIT_LAYERS: layers.join() }),
       ...env
     }

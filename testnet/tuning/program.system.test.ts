@@ -58,7 +58,8 @@ async function failure(t: ExecutionContext, lab: TuningLab, tuning: Tuning): Pro
 for (const architecture of ARCHITECTURES)
   test(`${architecture}: three stages have the losses of plain PEFT, which loads their adapters`, async (t) => {
     const lab = await labOf(architecture)
-    const [lora, qlora] = [await lab.reference(16), await lab.reference(4)]
+    const lora = await lab.reference(16)
+    const qlora = await lab.reference(4)
     t.true((lora[0]?.train_loss ?? 0) - (lora[3]?.train_loss ?? NaN) > 10 * WITH_8_BITS, 'the model learns')
     sameLosses(t, await lab.tune({ layers, env: { ACTIVATION_BITS: '8' } }), lora, WITH_8_BITS)
     const split = await lab.tune({ layers, env: { BASE_BITS: 'auto' } })
@@ -82,7 +83,8 @@ test('four stages read the model once between them, and send a quarter of the by
   // Only two or three of the micro-batches fit in flight.
   const tune = async (ACTIVATION_BITS: string): Promise<Tuned> =>
     await lab.tune({ layers: [1, 1, 1, 1], env: { ACTIVATION_BITS, MAX_TOKENS: '30' } })
-  const [full, quantized] = [await tune('full'), await tune('8')]
+  const full = await tune('full')
+  const quantized = await tune('8')
   sameLosses(t, full, await lab.reference())
   const total = ({ members }: Tuned, key: 'readBytes' | 'sentBytes'): number =>
     members.reduce((sum, member) => sum + member[key], 0)
@@ -99,7 +101,8 @@ test('one slow link makes all stages send 8 bits', async (t) => {
 
 test('after a member is killed during a checkpoint, any partition resumes from the previous one', async (t) => {
   const lab = await labOf('gemma3_text')
-  const [expected, storage] = [await lab.reference(), join(lab.data, 'storage')]
+  const expected = await lab.reference()
+  const storage = join(lab.data, 'storage')
   await failure(t, lab, { layers, storage, env: { CHECKPOINT_SECONDS: '0', KILL_AT_WRITE: 'fine-tuning/parts/3/1-3' } })
   for (const next of [{ env: { CHECKPOINT_SECONDS: '3600' } }, { layers: [2, 2], env: { CHECKPOINT_SECONDS: '0' } }]) {
     const resumed = await lab.tune({ ...next, storage })
@@ -139,7 +142,8 @@ test('a deadlocked member stops its heartbeats, and the one that waits for it do
 
 test('a checkpoint of Swarm 0.4.0 resumes, unsplit and split', async (t) => {
   const lab = await labOf('llama')
-  const [expected, storage] = [await lab.reference(), join(lab.data, 'released-storage')]
+  const expected = await lab.reference()
+  const storage = join(lab.data, 'released-storage')
   for (const partition of [{}, { layers: [3, 1] }]) {
     const resumed = await lab.tune({ ...partition, storage, env: { CHECKPOINT_SECONDS: '3600' } })
     t.deepEqual(resumed.members[0]?.steps, [3, 4])
@@ -167,7 +171,8 @@ test('a share of the examples is held out, and validates within the epoch, in a 
   const examples = Array.from({ length: 40 }, (_, at) => JSON.stringify({ text: String(100 + at) }))
   writeFileSync(join(lab.data, 'training'), examples.join('\n'))
   const env = { VALIDATION_SHARE: '0.1', N_EPOCHS: '1', BATCH_SIZE: '4' }
-  const [whole, split] = [await lab.tune({ env }), await lab.tune({ env, layers: [2, 2] })]
+  const whole = await lab.tune({ env })
+  const split = await lab.tune({ env, layers: [2, 2] })
   t.like(whole, { examples: { training: { used: 36 }, validation: { used: 4 } }, trained_tokens: 36 * 5 })
   const validated = ({ metrics }: Tuned): Metrics => metrics.filter((row) => 'valid_loss' in row)
   t.deepEqual(

@@ -62,7 +62,8 @@ async function expectPeftText(t: ExecutionContext, architecture: string, options
   const folder = join(dir, architecture, format)
   const texts = globSync('*.json', { cwd: folder }).map((name) => [name, readFileSync(join(folder, name), 'utf8')])
   const model = knownModel(Object.fromEntries(readdirSync(folder).map((name) => [name, 0])), Object.fromEntries(texts))
-  const [PORT, MASTER_PORT] = [await freePort(), await freePort()]
+  const PORT = await freePort()
+  const MASTER_PORT = await freePort()
   // `--nodes` selects llama-server, which also runs without workers.
   const flags = { adapter: join(dir, adapterOf), port: PORT, nodes: python === llamaServer ? 2 : nodes }
   const { job, env, dir: cwd } = readService(flags, ['hf:a/b', ...words], {}, model)

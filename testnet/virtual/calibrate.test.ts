@@ -12,7 +12,11 @@ const FILE = new URL('../sim/calibration.json', import.meta.url)
 
 test('a row is outside its tolerance if its difference is too large or unknown; rows without a tolerance never are', (t) => {
   const row = (difference: number | null, tolerance?: number): LevelMetric => ({
-    ...{ figure: 'x', unit: '1', ours: 1, theirs: 1, difference },
+    figure: 'x',
+    unit: '1',
+    ours: 1,
+    theirs: 1,
+    difference,
     ...(tolerance === undefined ? {} : { tolerance })
   })
   t.deepEqual(outsideTolerance([row(0.09, 0.1), row(-0.1, 0.1), row(5)]), [])

@@ -161,7 +161,8 @@ function withConnections(scenario: Scenario, { connections = 20 }: Record<string
 /** Compares the means over the seeds. */
 function rowsOf(ours: Measured[], theirs: Measured[], tolerances: Readonly<Record<string, number>>): LevelMetric[] {
   return METRICS.map(({ name, unit, of }) => {
-    const [a, b] = [meanOf(ours.map(of)), meanOf(theirs.map(of))]
+    const a = meanOf(ours.map(of))
+    const b = meanOf(theirs.map(of))
     const difference = a === null || b === null || b === 0 ? null : a / b - 1
     const tolerance = tolerances[name]
     return { figure: name, unit, ours: a, theirs: b, difference, ...(tolerance === undefined ? {} : { tolerance }) }

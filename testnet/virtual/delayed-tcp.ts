@@ -54,7 +54,9 @@ function delayingUpgrader<T extends object>(upgrader: T, method: keyof T, delayM
 function delayWrites(line: Line, delayMs: () => number): void {
   const sendData = line.sendData.bind(line)
   const sendClose = line.sendClose.bind(line)
-  let [lastAt, drawnAt, drawnMs] = [0, 0, 0]
+  let lastAt = 0
+  let drawnAt = 0
+  let drawnMs = 0
   // Timers that are due at nearly the same time may fire in any order, so each one sends the first of the queue.
   const queue: Array<() => void> = []
   const wait = (run: () => void): void => {

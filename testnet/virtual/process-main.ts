@@ -66,7 +66,8 @@ repeat(gossip === undefined ? Infinity : gossip.everyMs * addresses.length, asyn
   await tap.publish(node, (id) => measured && report.published.push([id, wallMs()]))
 })
 repeat(lookups?.everyMs ?? Infinity, async () => {
-  const [measured, began] = [isMeasured(), wallMs()]
+  const measured = isMeasured()
+  const began = wallMs()
   const { rpcs } = await lookUp(node, `target ${stream.uint32()}`, 30_000)
   if (measured) report.lookups.push([rpcs, wallMs() - began])
 })

@@ -40,7 +40,8 @@ function churning(): Scenario {
 }
 
 test('real nodes follow a churn schedule in virtual time, and two runs with one seed are equal', async (t) => {
-  const [first, second] = [await runVirtual(churning(), seed), await runVirtual(churning(), seed)]
+  const first = await runVirtual(churning(), seed)
+  const second = await runVirtual(churning(), seed)
   t.log(`seed ${seed}; ${first.timers} timers, ${first.arrivals} arrivals, order ${first.order}`)
   t.is(second.order, first.order)
   t.deepEqual(second, first)

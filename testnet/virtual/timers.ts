@@ -91,7 +91,8 @@ export class Timers {
     let at = from
     for (;;) {
       const left = 2 * at + 1
-      const [a, b] = [this.#heap[left], this.#heap[left + 1]]
+      const a = this.#heap[left]
+      const b = this.#heap[left + 1]
       if (a === undefined) break
       const child = b !== undefined && isBefore(b, a) ? b : a
       if (!isBefore(child, timer)) break

@@ -208,7 +208,9 @@ export class Wire {
 
   #arrivalMs(side: Side, bytes: number): number {
     const { latency, links } = this.#options
-    const [from, to, now] = [side.node, side.peer.node, this.#options.now()]
+    const from = side.node
+    const to = side.peer.node
+    const now = this.#options.now()
     // Writes of the same moment leave in one packet and have the same delay.
     if (side.drawnAtMs !== now) [side.drawnAtMs, side.delayMs] = [now, latency.delayMs(from, to)]
     return Math.max(side.lastMs, Math.ceil(links.send(from, to, bytes, now, side.delayMs)))

@@ -58,7 +58,8 @@ const mirror = await testMirror([
 ])
 publish(mirror.url, MIRROR_PORT)
 
-const [config, archive] = [join(folder, 'registry.yml'), join(folder, 'image.tar')]
+const config = join(folder, 'registry.yml')
+const archive = join(folder, 'image.tar')
 const storage = { filesystem: { rootdirectory: join(folder, 'registry') } }
 writeFileSync(config, JSON.stringify({ version: '0.1', log: { level: 'error' }, storage, http: { addr: REGISTRY } }))
 spawn('setpriv', ['--pdeathsig', 'KILL', 'docker-registry', 'serve', config], { stdio: 'inherit' })

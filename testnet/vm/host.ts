@@ -57,7 +57,8 @@ export class Host {
 
   /** Runs `swarm run`. The results land in the folder `output`. */
   async submit({ flags = [], files = {}, command = ['python', 'main.py'] }: Job): Promise<Ended & { output: string }> {
-    const [work, output] = [this.folderWith(files), join(this.folderWith({}), 'result')]
+    const work = this.folderWith(files)
+    const output = join(this.folderWith({}), 'result')
     const defaults = [...SMALL_JOB, '-C', work, '--output', output]
     return { ...(await this.attempt('run', ...defaults, ...flags, '--', ...command)), output }
   }

@@ -78,7 +78,8 @@ const interrupt = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupt.abort())
 
 // Not in /tmp, which may be in memory.
-const [scratch, logs] = [mkdtempSync('/var/tmp/swarm-vm-'), mkdtempSync('/var/tmp/swarm-vm-logs-')]
+const scratch = mkdtempSync('/var/tmp/swarm-vm-')
+const logs = mkdtempSync('/var/tmp/swarm-vm-logs-')
 const shell = new Shell(join(logs, 'commands.log'), interrupt.signal)
 const results: Result[] = []
 

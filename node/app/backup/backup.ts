@@ -157,7 +157,8 @@ async function* archiveOf(
   const { dataDir, peer } = manifest
   const redaction = new Redaction(peer, dataDir)
   const ownBlobs = new Set<string>()
-  let [parts, doneBytes] = [0, 0]
+  let parts = 0
+  let doneBytes = 0
   for await (const lines of redaction.store(dumpParts(source.dump(signal)))) {
     for (const [key, value] of lines.map(entryOfLine)) {
       const digest = ownBlobOf(key)

@@ -30,7 +30,9 @@ async function serve(t: ExecutionContext, node: SwarmNode) {
 
 test('a restored node neither offers nor places jobs until it is confirmed', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
-  const [file, fresh, data] = [join(network.dir, 'node.age'), join(network.dir, 'new'), join(network.dir, 'p.csv')]
+  const file = join(network.dir, 'node.age')
+  const fresh = join(network.dir, 'new')
+  const data = join(network.dir, 'p.csv')
   await network.start('olga', 'provider')
   const old = await network.start('old', 'provider')
   const run = async (node: SwarmNode, more = {}) => {
@@ -70,13 +72,12 @@ test('a restored node neither offers nor places jobs until it is confirmed', asy
 
 test('friends, network, receipts and workloads are restored, and workloads wait for the confirmation', async (t) => {
   const dir = await unpackOld(t, '0.3.0')
-  const [file, fresh] = [join(dir, 'node.age'), join(dir, 'new')]
+  const file = join(dir, 'node.age')
+  const fresh = join(dir, 'new')
   const { node: old } = await startOld(t, '0.3.0', join(dir, 'ann'))
   const before = await serve(t, old)
-  const [records, workloads] = [
-    ['people', 'people/projects', 'receipts', 'sharing/keys'],
-    ['maps', 'steps']
-  ]
+  const records = ['people', 'people/projects', 'receipts', 'sharing/keys']
+  const workloads = ['maps', 'steps']
   const known = [await before.get(...records), await before.get(...workloads)]
   const { key } = await answer(before.client.services.$get())
   const { peer, networkMark } = await old.status()
@@ -101,7 +102,9 @@ test("a backup has the receipts of other people's jobs, but not their text, even
   const planted = markers('name', 'command', 'log')
   let exit = Promise.resolve(0)
   const network = await TestNetwork.create(t, { program: async (print) => await print(planted.log).then(() => exit) })
-  const [file, dir, fresh] = [join(network.dir, 'node.age'), join(network.dir, 'old'), join(network.dir, 'new')]
+  const file = join(network.dir, 'node.age')
+  const dir = join(network.dir, 'old')
+  const fresh = join(network.dir, 'new')
   const anna = await network.start('anna', 'requester')
   const old = await network.start('old', 'provider')
   const runUntil = async (node: SwarmNode, awaited: string): Promise<string> => {
@@ -140,9 +143,11 @@ test("a backup has the receipts of other people's jobs, but not their text, even
 test('a requester that was away learns the exit code from the restored provider', async (t) => {
   const exit = Promise.withResolvers<number>()
   const network = await TestNetwork.create(t, { program: async () => await exit.promise })
-  const [file, fresh] = [join(network.dir, 'node.age'), join(network.dir, 'new')]
+  const file = join(network.dir, 'node.age')
+  const fresh = join(network.dir, 'new')
   await network.start('bootstrap', 'requester')
-  const [old, anna] = [await network.start('old', 'provider'), await network.start('anna', 'requester')]
+  const old = await network.start('old', 'provider')
+  const anna = await network.start('anna', 'requester')
   const { job } = await anna.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
   const signal = AbortSignal.timeout(60_000)
   for await (const { event } of anna.events({ sinceAt: 0, signal })) if (event === 'job:started') break

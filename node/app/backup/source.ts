@@ -71,7 +71,8 @@ function nodeFailed(cause?: unknown): never {
 export async function* dumpParts(dump: AsyncIterable<Uint8Array>): AsyncGenerator<string[]> {
   const decoder = new TextDecoder()
   let lines: string[] = []
-  let [rest, sizeBytes] = ['', 0]
+  let rest = ''
+  let sizeBytes = 0
   for await (const chunk of dump) {
     const [first = '', ...more] = decoder.decode(chunk, { stream: true }).split('\n')
     rest += first

@@ -48,7 +48,11 @@ export async function besideStranger(t: ExecutionContext): Promise<BesideStrange
   t.teardown(server.close)
   await until(async () => node.peers().length > 0, WAIT_MS)
   return {
-    ...{ node, stranger, dataDir, cwd, sent },
+    node,
+    stranger,
+    dataDir,
+    cwd,
+    sent,
     env: { ...env, SWARM_DATA_DIR: dataDir, SWARM_PROFILE: 'testnet', SWARM_MDNS: 'false', NO_COLOR: '1' },
     async sentAs(word) {
       const find = (): JobSubmission | undefined => sent.find(({ name }) => name.includes(word))

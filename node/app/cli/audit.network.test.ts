@@ -120,7 +120,8 @@ test('a lost result no longer defers its deletion, but one that is only unreadab
 })
 
 test('a download does not release a result that a later step has yet to read', async (t) => {
-  const [started, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
+  const started = Promise.withResolvers<void>()
+  const ended = Promise.withResolvers<number>()
   const network = await TestNetwork.create(t, {
     program: async (_, env) => {
       if (!('STAY' in env)) return 0

@@ -36,7 +36,8 @@ const COMMANDS: Array<[string[], RegExp, string[]]> = [
 for (const [args, text, fields] of COMMANDS) {
   test(`swarm ${args.join(' ')} prints text for people, and JSON with --json`, async (t) => {
     const { run } = await setUp(t)
-    const [people, json] = [await run(...args), await run(...args, '--json')]
+    const people = await run(...args)
+    const json = await run(...args, '--json')
     t.is(people.code, 0, people.stderr)
     t.regex(people.stdout, text)
     t.notRegex(people.stdout + people.stderr, /\u001b/)
@@ -77,7 +78,11 @@ test('a hostile name or reason stays text in every output', async (t) => {
   const members = node.job(JOB).members.map((member) => ({ ...member, name: bad, region: bad }))
   node.change({ name: bad, outcome: outcome as never, members })
   const hosted = {
-    ...{ job: JOB, attempt: 1, name: bad, requester: OTHER, friend: bad },
+    job: JOB,
+    attempt: 1,
+    name: bad,
+    requester: OTHER,
+    friend: bad,
     startedAt: 1,
     endedAt: Date.now(),
     ranMs: 1

@@ -8,7 +8,8 @@ import { pastedJson, pastedLines } from '../../core/text/pasted.ts'
 
 test('an invitation is read as chats and mails pass it on', (t) => {
   const text = writeNetworkText({ name: 'my-lab', secret: Buffer.alloc(SECRET_BYTES, 7), addresses: [] })
-  const [a, b] = [text.slice(0, 30), text.slice(30)]
+  const a = text.slice(0, 30)
+  const b = text.slice(30)
   const forms = [
     `\u202a${text}\u202c`,
     `${a}\u200b${b}`,

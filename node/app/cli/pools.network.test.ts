@@ -14,8 +14,11 @@ test('dry runs and studies count what a pool can start, and lists show it as one
   const { workDir: cwd, env } = makePlace(t)
   const dataDir = join(network.dir, 'owner')
   const server = await serveApi(owner, {
-    ...{ socket: socketPath(dataDir), version: swarmVersion(), explain: async () => [] },
-    ...{ shutdown: async () => {}, onFault: (error: unknown) => t.log(error) }
+    socket: socketPath(dataDir),
+    version: swarmVersion(),
+    explain: async () => [],
+    shutdown: async () => {},
+    onFault: (error: unknown) => t.log(error)
   })
   t.teardown(server.close)
   const cli = async (...args: string[]) => await swarm(args, { cwd, env: { ...env, SWARM_DATA_DIR: dataDir } })
@@ -26,7 +29,8 @@ test('dry runs and studies count what a pool can start, and lists show it as one
 
   t.like(JSON.parse((await run('--dry-run', '--json', '--nodes', '2')).stdout), { exitCode: 0, poolStarts: 2 })
   t.is(cluster.slots.size, 0)
-  const [placement, searching] = [new Placement(), new AbortController()]
+  const placement = new Placement()
+  const searching = new AbortController()
   const rules = { check: async () => ({ audience: undefined }) } as never
   await placement.watch(
     { providers: owner.providers.bind(owner), datasetRules: rules },

@@ -164,7 +164,8 @@ test('swarm run -h fits one screen and agrees with --help, which has every flag'
     await t.throwsAsync(run.parseAsync(['--nodes', '2', flag], { from: 'user' }), { code: 'commander.helpDisplayed' })
     return text
   }
-  const [short, long] = [await printed('-h'), await printed('--help')]
+  const short = await printed('-h')
+  const long = await printed('--help')
   t.regex(short, /^(.{0,80}\n){10,22}$/)
   const { options } = await commandAt('run')
   for (const [, flags, byDefault = ''] of short.matchAll(/^ {2}(-.*?) {2}.*?(\(default: .*)?$/gm))

@@ -17,7 +17,10 @@ function setUp(t: ExecutionContext, name: string, more: NodeJS.ProcessEnv = {}) 
     ...place.env,
     XDG_DATA_HOME: process.env['XDG_DATA_HOME'] ?? join(process.env['HOME'] ?? '/root', '.local/share'),
     SWARM_NETWORK: `known-${process.pid}`,
-    ...{ SWARM_PROFILE: 'testnet', SWARM_MDNS: 'false', SWARM_NAME: name, SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0' },
+    SWARM_PROFILE: 'testnet',
+    SWARM_MDNS: 'false',
+    SWARM_NAME: name,
+    SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
     ...more
   }
   const at = { cwd: place.workDir, env }

@@ -89,7 +89,10 @@ async function recordingNode(t: ExecutionContext) {
   }
   const options = { cwd, env, extendEnv: false }
   return {
-    ...{ cwd, env, credentials, submissions },
+    cwd,
+    env,
+    credentials,
+    submissions,
     socket: socketPath(dataDir),
     python: async (code: string, input = '') => (await execa('python3', ['-Bc', code], { ...options, input })).stderr,
     typescript: async (code: string) =>

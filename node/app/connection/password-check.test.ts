@@ -16,7 +16,8 @@ check(
   async (t) => {
     const home = mkdtempSync(join(tmpdir(), 'swarm-passwords-'))
     t.teardown(() => rmSync(home, { recursive: true }))
-    const [dir, entries] = [join(home, 'project'), join(home, '.cache/swarm/password-checks')]
+    const dir = join(home, 'project')
+    const entries = join(home, '.cache/swarm/password-checks')
     const file = join(dir, 'settings.toml')
     const options = { env: { HOME: home }, nowAt: Date.now() + 2 * SETTLE_MS }
     mkdirSync(dir)

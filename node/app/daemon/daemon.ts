@@ -66,7 +66,8 @@ export async function runDaemon(
   starting[Symbol.dispose]()
   // A repeated signal must not kill a node that has closed and is about to exit.
   process.on('SIGTERM', () => {})
-  let [isAskedToEnd, isRestarting] = [false, false]
+  let isAskedToEnd = false
+  let isRestarting = false
   const shutdown: ApiContext['shutdown'] = async (options) => {
     isAskedToEnd = true
     isRestarting = options?.restart === true

@@ -7,7 +7,8 @@ import type { NodeOutput } from './log-file.ts'
 
 /** A node with one job of others, or without. Its `closed` is settled by the test. */
 function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 0 } = {}) {
-  const [closed, drained] = [Promise.withResolvers<void>(), Promise.withResolvers<boolean>()]
+  const closed = Promise.withResolvers<void>()
+  const drained = Promise.withResolvers<boolean>()
   const called: string[] = []
   const node = {
     ownerLink: { refused: new Promise(() => {}) },

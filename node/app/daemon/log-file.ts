@@ -111,7 +111,8 @@ function isFile(fd: number): boolean {
 
 function isSameFile(fd: number, file: string): boolean {
   try {
-    const [open, named] = [fstatSync(fd), statSync(file)]
+    const open = fstatSync(fd)
+    const named = statSync(file)
     return open.isFile() && open.ino === named.ino && open.dev === named.dev
   } catch {
     return false

@@ -30,7 +30,9 @@ test("the node sees pip's settings and certificates, and no logins", async (t) =
 
 test('root copies no file that the node can replace with a link', async (t) => {
   const { home, file, inputs } = setUp(t)
-  const [tlsCert, planted, indirect] = [file('cert.pem'), join(home, 'data/key.pem'), join(home, 'key.pem')]
+  const tlsCert = file('cert.pem')
+  const planted = join(home, 'data/key.pem')
+  const indirect = join(home, 'key.pem')
   mkdirSync(dirname(planted))
   symlinkSync(file('canary'), planted)
   symlinkSync(planted, indirect)

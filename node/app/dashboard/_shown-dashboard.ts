@@ -27,15 +27,15 @@ export const VIEWS = [
 ]
 
 const SERVICE: ServiceView = {
-  ...{
-    name: 'qwen3-8b',
-    state: 'ready',
-    note: '',
-    url: 'http://127.0.0.1:4180/qwen3-8b',
-    models: ['qwen3-8b'],
-    wanted: 2
-  },
-  ...{ generation: 1, openedAt: 1, version: 1 },
+  name: 'qwen3-8b',
+  state: 'ready',
+  note: '',
+  url: 'http://127.0.0.1:4180/qwen3-8b',
+  models: ['qwen3-8b'],
+  wanted: 2,
+  generation: 1,
+  openedAt: 1,
+  version: 1,
   replicas: [
     {
       job: 'j-0000000000000000',
@@ -46,41 +46,46 @@ const SERVICE: ServiceView = {
       answered: 8140
     },
     {
-      ...{
-        job: 'j-0000000000000001',
-        state: 'loading',
-        generation: 1,
-        providers: ['calm-otter'],
-        outstanding: 0,
-        answered: 0
-      },
-      ...{ doing: 'fetching model: 26 % of 8.0 GB', sinceAt: 1 }
+      job: 'j-0000000000000001',
+      state: 'loading',
+      generation: 1,
+      providers: ['calm-otter'],
+      outstanding: 0,
+      answered: 0,
+      doing: 'fetching model: 26 % of 8.0 GB',
+      sinceAt: 1
     }
   ],
   figures: [
     {
-      ...{
-        model: 'qwen3-8b',
-        requests: 8142,
-        running: 2,
-        waiting: 0,
-        promptTokens: 912_000,
-        completionTokens: 2_310_400
-      },
-      ...{ firstTokenMs: 84, tokensPerSecond: 61, durationMs: 3100 }
+      model: 'qwen3-8b',
+      requests: 8142,
+      running: 2,
+      waiting: 0,
+      promptTokens: 912_000,
+      completionTokens: 2_310_400,
+      firstTokenMs: 84,
+      tokensPerSecond: 61,
+      durationMs: 3100
     }
   ]
 }
 
 const MAP: MapView = {
-  ...{ name: 'thumbnails', state: 'running', reason: '', note: '', pieces: 1200, done: 744, failed: 9, output: '/tmp' },
-  ...{
-    openedAt: 1,
-    leftMs: 1_450_000,
-    spentMicro: 1,
-    failures: [{ piece: 7, input: 'scans/0007.tif', reason: 'not a TIFF file' }]
-  },
-  ...{ workers: [{ job: 'j-0000000000000000', provider: 'amber-newt', state: 'running', done: 412 }], version: 1 }
+  name: 'thumbnails',
+  state: 'running',
+  reason: '',
+  note: '',
+  pieces: 1200,
+  done: 744,
+  failed: 9,
+  output: '/tmp',
+  openedAt: 1,
+  leftMs: 1_450_000,
+  spentMicro: 1,
+  failures: [{ piece: 7, input: 'scans/0007.tif', reason: 'not a TIFF file' }],
+  workers: [{ job: 'j-0000000000000000', provider: 'amber-newt', state: 'running', done: 412 }],
+  version: 1
 } as MapView
 
 function study(): StudyView {
@@ -111,17 +116,22 @@ function study(): StudyView {
     } as unknown as StudyView['trials'][number]
   })
   return {
-    ...{
-      name: 'digits',
-      state: 'running',
-      reason: '',
-      note: '',
-      metric: 'loss',
-      mode: 'min',
-      searcher: 'random',
-      seed: 1
-    },
-    ...{ wanted: 24, slots: 4, output: '/tmp', openedAt: 1, trials, best: 3, steps: 1, version: 1 }
+    name: 'digits',
+    state: 'running',
+    reason: '',
+    note: '',
+    metric: 'loss',
+    mode: 'min',
+    searcher: 'random',
+    seed: 1,
+    wanted: 24,
+    slots: 4,
+    output: '/tmp',
+    openedAt: 1,
+    trials,
+    best: 3,
+    steps: 1,
+    version: 1
   }
 }
 
@@ -146,18 +156,16 @@ export async function showPage(
     async () => await (files ??= readDashboardFiles())
   )
   const context: ApiContext = {
-    ...{
-      node,
-      page,
-      dashboards: absent,
-      notebooks: absent,
-      explain: absent,
-      uploads: absent,
-      maps: { list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
-      steps: {} as unknown as ApiContext['steps'],
-      settings: [],
-      shutdown: async () => {}
-    },
+    node,
+    page,
+    dashboards: absent,
+    notebooks: absent,
+    explain: absent,
+    uploads: absent,
+    maps: { list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
+    steps: {} as unknown as ApiContext['steps'],
+    settings: [],
+    shutdown: async () => {},
     studies: { list: async () => (isEmpty ? [] : [study()]) } as unknown as ApiContext['studies'],
     services: services as unknown as ApiContext['services'],
     onFault: (error) => console.error(error)

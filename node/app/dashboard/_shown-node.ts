@@ -155,10 +155,19 @@ export function createShownNode({ theirText, jobs = 24, providers = 9 }: Shown =
   addJobs(node, jobs, theirText)
   node.audit.names = async () => ['corpus', 'patients']
   node.audit.where = async (dataset) => ({
-    ...{ name: dataset, sinceAt: Date.now() },
+    name: dataset,
+    sinceAt: Date.now(),
     holders: DELETION_STATES.map((deletion, at) => ({
-      ...{ peer: `12D3KooWHolder${at}`, name: theirText ?? 'anna', region: 'eu', attempts: [1], fromAt: Date.now() },
-      ...{ job: `j-000000000000000${at}`, jobName: 'train', isFromHistory: false, deletion, reason: 'no answer yet' },
+      peer: `12D3KooWHolder${at}`,
+      name: theirText ?? 'anna',
+      region: 'eu',
+      attempts: [1],
+      fromAt: Date.now(),
+      job: `j-000000000000000${at}`,
+      jobName: 'train',
+      isFromHistory: false,
+      deletion,
+      reason: 'no answer yet',
       relation: 'stranger',
       role: 'member'
     }))
@@ -190,9 +199,18 @@ function foundOf(count: number, theirText: string | undefined): NodeDouble['stat
     const known = at === 1 ? theirText : undefined
     const name = known ?? `${NAMES[at % NAMES.length]}${at < NAMES.length ? '' : `-${at}`}`
     const advert = {
-      ...{ type: 'resourceAdvert' as const, seq: 1, name, region: at % 2 === 0 ? 'eu' : 'us-west', units, versions },
-      ...{ freeUnits: (at * 3) % (units.length + 1), diskMib: 1, priceMicroPerGpuHour: (at % 5) * 150_000 },
-      ...{ addrs: [], ttlMs: 1, notes: {} }
+      type: 'resourceAdvert' as const,
+      seq: 1,
+      name,
+      region: at % 2 === 0 ? 'eu' : 'us-west',
+      units,
+      versions,
+      freeUnits: (at * 3) % (units.length + 1),
+      diskMib: 1,
+      priceMicroPerGpuHour: (at % 5) * 150_000,
+      addrs: [],
+      ttlMs: 1,
+      notes: {}
     }
     const seen = at % 3 === 0 ? { known: { jobs: at + 2, lost: at % 2, unitMs: (at + 1) * 9 * HOUR_MS } } : {}
     return {
@@ -210,13 +228,14 @@ function foundOf(count: number, theirText: string | undefined): NodeDouble['stat
 function addJobs(node: NodeDouble, count: number, theirText: string | undefined): void {
   const nowAt = Date.now()
   const members = NAMES.slice(0, 2).map((name, at) => ({
-    ...{ peer: `${OTHER}${at}`, name: at === 0 ? (theirText ?? name) : name, index: at + 1, region: 'eu' },
-    ...{
-      roles: [at === 0 ? ('head' as const) : ('driver' as const)],
-      units: [gpu(at)],
-      priceMicroPerGpuHour: 1,
-      epoch: 1
-    }
+    peer: `${OTHER}${at}`,
+    name: at === 0 ? (theirText ?? name) : name,
+    index: at + 1,
+    region: 'eu',
+    roles: [at === 0 ? ('head' as const) : ('driver' as const)],
+    units: [gpu(at)],
+    priceMicroPerGpuHour: 1,
+    epoch: 1
   }))
   const end = { exitCode: 0, signal: '', peer: '', detail: '', lastLines: [] }
   for (let at = count - 1; at >= 0; at--) {

@@ -101,7 +101,11 @@ test(`${NEEDS_BROWSER} before a run, the form says how long it will take and wha
   await answered
   await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s. It costs about 0.3 credits').waitFor()
   t.deepEqual(node.calls.findLast(([name]) => name === 'forecast')?.[1], {
-    ...{ command: ['python', 'train.py'], gpu: 'h100', gpus: 1, nodes: 1, bytes: 8 }
+    command: ['python', 'train.py'],
+    gpu: 'h100',
+    gpus: 1,
+    nodes: 1,
+    bytes: 8
   })
   await page.getByLabel('Command').fill('python train.py > out.txt')
   await page.getByRole('button', { name: 'Run', exact: true }).click()

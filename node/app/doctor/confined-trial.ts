@@ -60,7 +60,8 @@ export async function tryConfined(config: Config, env: NodeJS.ProcessEnv = proce
 }
 
 async function trial(config: Config, outer: NodeJS.ProcessEnv, dir: string): Promise<void> {
-  const [dataDir, cwd] = [join(dir, 'node'), join(dir, 'job')]
+  const dataDir = join(dir, 'node')
+  const cwd = join(dir, 'job')
   await makeFolder(cwd, 0o700)
   // The paths are all named, because a clone's .env may have those of the real node.
   const env = {

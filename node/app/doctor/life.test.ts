@@ -88,7 +88,8 @@ test('a pause and the end of the hours are no faults', async (t) => {
   status.provider = {
     ...status.provider,
     settings: { ...status.provider.settings, offering: false },
-    ...{ notOffered: 'paused until 18:00', closed: { by: 'pause', untilAt: 1 } }
+    notOffered: 'paused until 18:00',
+    closed: { by: 'pause', untilAt: 1 }
   }
   t.deepEqual(await offer.run({ ...context, status }), [
     { severity: 'ok', text: 'not now: paused until 18:00', fix: '' }

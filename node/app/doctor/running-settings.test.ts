@@ -4,7 +4,8 @@ import { asRunning } from './running-settings.ts'
 
 test('the flags of the running node count, and settings that it was started without do not', (t) => {
   const flags = { listen: '/ip4/127.0.0.1/tcp/4555', meshPorts: '52000-52009', mapPorts: false, offer: false }
-  const [usual, flagged] = [resolveConfig({ env: {} }), resolveConfig({ env: {}, flags })]
+  const usual = resolveConfig({ env: {} })
+  const flagged = resolveConfig({ env: {}, flags })
   t.deepEqual(asRunning(usual, listConfig(flagged)), flagged)
   t.deepEqual(asRunning(flagged, listConfig(usual)), usual)
   t.deepEqual(asRunning(usual, [{ key: 'meshPorts', value: 'any', source: 'flag' }]), usual)

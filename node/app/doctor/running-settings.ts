@@ -15,7 +15,8 @@ export function asRunning(
   loaded: LoadedConfig,
   rows: ReadonlyArray<Pick<ConfigRow, 'value' | 'source'> & { key: string }>
 ): LoadedConfig {
-  const [config, sources] = [{ ...loaded.config }, { ...loaded.sources }]
+  const config = { ...loaded.config }
+  const sources = { ...loaded.sources }
   for (const key of CONFIG_KEYS) {
     const row = rows.find((other) => other.key === key)
     // The value of a secret is hidden, and a default may be shown as a description.

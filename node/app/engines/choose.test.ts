@@ -32,7 +32,8 @@ test('small models of common kinds run with llama.cpp on CPUs, unless the user n
       { 'model.safetensors': gb, 'tokenizer.json': 0 },
       { 'config.json': config, 'tokenizer_config.json': { tokenizer_class } }
     )
-  const [llama, vllm] = ['python llama_server.py', 'python vllm_cpu.py']
+  const llama = 'python llama_server.py'
+  const vllm = 'python vllm_cpu.py'
   const ofLlama = { architectures: ['LlamaForCausalLM'] }
   const smol = chat(ofLlama, 'GPT2Tokenizer')
   t.is(programOf('hf:a/b', smol), llama)

@@ -7,7 +7,8 @@ import type { KnownModel } from '../../files/models/known-model.ts'
 const MAX_HEADER_BYTES = 64 * 2 ** 20
 /** The sizes of values, by the number of their type. */
 const VALUE_BYTES = [1, 1, 2, 2, 4, 4, 4, 1, 0, 0, 8, 8, 8]
-const [TEXT, LIST] = [8, 9]
+const TEXT = 8
+const LIST = 9
 const WEIGHTS = /(^|\/)(?![^/]*mmproj)[^/]*\.gguf$/i
 const QUANTIZATION = /(?:UD-)?(?:[IT]?Q\d\w*|B?F16|MXFP4\w*)$/i
 
@@ -52,7 +53,8 @@ function modelOf(path: string): string {
 /** A header does not state its length, so it is parsed again whenever half as much more has arrived. */
 async function readHeader(file: AsyncIterable<Buffer>, fileBytes: number): Promise<Header | undefined> {
   const chunks: Buffer[] = []
-  let [received, tried] = [0, 0]
+  let received = 0
+  let tried = 0
   for await (const chunk of file) {
     chunks.push(chunk)
     received += chunk.length
@@ -88,7 +90,8 @@ function parseHeader(bytes: Buffer, fileBytes: number): Header {
     return largest
   }
   if (bytes.toString('latin1', skip(8), 4) !== 'GGUF') throw new Error('not GGUF')
-  const [count, values] = [integer(8), integer(8)]
+  const count = integer(8)
+  const values = integer(8)
   const numbers: Header['numbers'] = {}
   for (let left = values; left > 0; left--) numbers[text().replace(/^[^.]*\./, '')] = value(integer(4))
   const places: Array<{ name: string; rows: number; offset: number }> = []

@@ -5,7 +5,8 @@ import type { Gguf } from './gguf.ts'
 
 const MIB = 2 ** 20
 /** The defaults of `llama_nodes.py` and of llama.cpp, in tokens. */
-const [CONTEXT, MICRO_BATCH] = [8192, 512]
+const CONTEXT = 8192
+const MICRO_BATCH = 512
 /** The driver's context, and the activations besides attention scores and logits. */
 const RUNTIME_MIB = 512
 /** The bytes of a value in the KV cache, by the start of its type's name. */

@@ -6,7 +6,9 @@ import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { PROGRAMS } from './engine.ts'
 
-const [EMBEDDING, NORM, HEAD] = ['model.embed_tokens.weight', 'model.norm.weight', 'lm_head.weight']
+const EMBEDDING = 'model.embed_tokens.weight'
+const NORM = 'model.norm.weight'
+const HEAD = 'lm_head.weight'
 const layers = (...numbers: number[]) => numbers.map((at) => `model.layers.${at}.mlp.up_proj.qweight`)
 const NAMES = [EMBEDDING, ...layers(0, 1, 2, 3, 4, 5), NORM, HEAD]
 const RECORDER = `

@@ -4,7 +4,13 @@ import { heldUpText } from './held-up.ts'
 test('the text about a slow provider says what is done about it, or what the user can do', (t) => {
   const text = (more: Record<string, boolean | string>) =>
     heldUpText({
-      ...{ event: 'job:held-up', t: 0, mono: 0, node: 'me', job: 'j-1', name: 'navy-finch', gainMs: 1_440_000 },
+      event: 'job:held-up',
+      t: 0,
+      mono: 0,
+      node: 'me',
+      job: 'j-1',
+      name: 'navy-finch',
+      gainMs: 1_440_000,
       ...more
     })
   const slow = 'navy-finch is a straggler: without it the job would finish 24 min sooner; '

@@ -16,8 +16,12 @@ const GPU: UsageMeter = {
   series: { startAt: 0, everyMs: 10_000, utilisationPct: [0, 100] }
 }
 const CPU: UsageMeter = {
-  ...{ unit: 'cpu', model: 'cpu', memoryTotalMib: 1024, now: { utilisationPct: 12 } },
-  ...{ mean: { utilisationPct: 10 }, peak: { utilisationPct: 30 } }
+  unit: 'cpu',
+  model: 'cpu',
+  memoryTotalMib: 1024,
+  now: { utilisationPct: 12 },
+  mean: { utilisationPct: 10 },
+  peak: { utilisationPct: 30 }
 }
 
 test.serial('each GPU has what it does now, the mean and the peak', (t) => {

@@ -46,11 +46,15 @@ export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): 
     { head: 'BUSY', right: true, cell: ({ meter }) => values('utilisationPct', meter, '%') },
     { head: 'MEMORY', right: true, leaveOut: 3, cell: ({ meter }) => memory(meter) },
     ...known('temperatureC', {
-      ...{ head: 'TEMPERATURE', right: true, leaveOut: 1 },
+      head: 'TEMPERATURE',
+      right: true,
+      leaveOut: 1,
       cell: ({ meter }: { meter: UsageMeter }) => values('temperatureC', meter, '°C')
     }),
     ...known('powerW', {
-      ...{ head: 'POWER', right: true, leaveOut: 2 },
+      head: 'POWER',
+      right: true,
+      leaveOut: 2,
       cell: ({ meter }: { meter: UsageMeter }) => values('powerW', meter, 'W')
     }),
     {

@@ -34,8 +34,15 @@ import type { WalletView } from '../../jobs/wallet/schema.ts'
 import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
 
 const WALLET: WalletView = {
-  ...{ chain: 'local', currency: 'TEST', address: '0x01', token: '0x02', rpcHost: '127.0.0.1:8545' },
-  ...{ balanceMicro: 0, gasWei: '0', channels: [], warnings: [] }
+  chain: 'local',
+  currency: 'TEST',
+  address: '0x01',
+  token: '0x02',
+  rpcHost: '127.0.0.1:8545',
+  balanceMicro: 0,
+  gasWei: '0',
+  channels: [],
+  warnings: []
 }
 
 /** The double, with what a test needs to play a job on it. */

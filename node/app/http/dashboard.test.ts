@@ -231,7 +231,8 @@ test.serial('a job has one listener with a new address for each call, and it clo
   const node = createNodeDouble()
   node.change({ phase: 'running' })
   const dashboards = createDashboards(node)
-  const [one, two] = [await dashboards.open(JOB), await dashboards.open(JOB)]
+  const one = await dashboards.open(JOB)
+  const two = await dashboards.open(JOB)
   t.is(new URL(one.url).port, new URL(two.url).port)
   t.not(one.url, two.url)
   t.is(new URL(one.page).hostname, `${JOB}.localhost`)

@@ -26,8 +26,15 @@ const SHA256 = '9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 
 const FOLDER = '/home/ann/train'
 const WALLET = {
-  ...{ chain: 'local', currency: 'TEST', address: '0x…', token: '0x…', rpcHost: '127.0.0.1:8545' },
-  ...{ balanceMicro: 5_000_000, gasWei: '1000000000000000', channels: [], warnings: [] }
+  chain: 'local',
+  currency: 'TEST',
+  address: '0x…',
+  token: '0x…',
+  rpcHost: '127.0.0.1:8545',
+  balanceMicro: 5_000_000,
+  gasWei: '1000000000000000',
+  channels: [],
+  warnings: []
 }
 
 /** Texts by the names of their fields. A list has them by the name of one. */

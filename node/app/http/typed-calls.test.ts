@@ -20,7 +20,8 @@ for (const [name, call] of Object.entries(CALLS))
     const send = async (url: unknown, init: RequestInit = {}): Promise<Response> => {
       const request = new Request(String(url), init)
       const { pathname, search } = new URL(request.url)
-      const [headers, body] = [[...request.headers], await request.text()]
+      const headers = [...request.headers]
+      const body = await request.text()
       seen.push({ method: request.method, pathname, search, headers, body, hasSignal: init.signal === signal })
       return new Response()
     }

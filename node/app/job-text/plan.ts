@@ -51,7 +51,8 @@ export function dataLines(rows: readonly PlanRow[]): string[] {
   const chosen = rows.filter(({ role }) => role === 'member')
   const those = (files: string): string =>
     listed(chosen.filter(({ versions }) => (versions.dataFiles ?? '') === files).map(({ name }) => plain(name)))
-  const [whole, older] = [those(DataFiles.whole), those('')]
+  const whole = those(DataFiles.whole)
+  const older = those('')
   return [
     ...(whole === '' ? [] : [`the program starts once all its data has been transferred to ${whole}`]),
     ...(older === ''

@@ -157,7 +157,9 @@ export class Service {
       )
     if (!installed) return { name, file, installed, enabled: false, running: false }
     return {
-      ...{ name, file, installed },
+      name,
+      file,
+      installed,
       enabled: await answers('is-enabled', name),
       running: await answers('is-active', name)
     }

@@ -108,7 +108,8 @@ function identityOf(pid: number): string | undefined {
 }
 
 function copySetupNote(from: string, to: string): void {
-  const [source, target] = [join(from, 'setup.json'), join(to, 'setup.json')]
+  const source = join(from, 'setup.json')
+  const target = join(to, 'setup.json')
   rmSync(target, { force: true, recursive: true })
   if (existsSync(source)) replaceFileSync(target, readFileSync(source))
 }

@@ -35,7 +35,8 @@ test('after Ctrl+C with --json, stdout has the id of the job, which continues', 
 test('Ctrl+C during the submission ends with 130 and aborts the submission at the node', async (t) => {
   const place = makePlace(t)
   const node = await serveDouble(t, place.dataDir)
-  const [asked, gone] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const asked = Promise.withResolvers<void>()
+  const gone = Promise.withResolvers<void>()
   node.submit = async (_job, signal) => {
     signal?.addEventListener('abort', () => gone.resolve())
     asked.resolve()

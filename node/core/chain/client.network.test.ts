@@ -18,7 +18,9 @@ async function setUp(t: ExecutionContext) {
     t.teardown(() => client.close())
     return client
   }
-  const [payer, provider, receiver] = [open(), open({ key: newKey() }), addressOf(newKey())]
+  const payer = open()
+  const provider = open({ key: newKey() })
+  const receiver = addressOf(newKey())
   await anvil.fund(payer.address, 5_000_000)
   await anvil.fund(provider.address, 0)
   const channel: Channel = {

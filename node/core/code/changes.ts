@@ -44,7 +44,8 @@ function areEqual(listFiles: (source: Source) => Listing, source: Source, copy: 
 }
 
 function isSameFile(one: string, other: string): boolean {
-  const [a, b] = [lstatSync(one), lstatSync(other)]
+  const a = lstatSync(one)
+  const b = lstatSync(other)
   if (a.ino === b.ino && a.dev === b.dev) return true
   return a.size === b.size && readFileSync(one).equals(readFileSync(other))
 }

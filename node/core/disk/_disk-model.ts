@@ -11,8 +11,10 @@ export const ACKNOWLEDGED = 'acknowledged '
 
 /** For each acknowledged path, what a power cut at that moment could have taken from it. */
 export function lossesIn(trace: string): Map<string, string[]> {
-  /** Files with bytes that were not synced, and paths whose folder was not synced since they got their name. */
-  const [bytes, names] = [new Set<string>(), new Set<string>()]
+  /** Files with bytes that were not synced. */
+  const bytes = new Set<string>()
+  /** Paths whose folder was not synced since they got their name. */
+  const names = new Set<string>()
   const known = new Set<string>()
   const losses = new Map<string, string[]>()
   const name = (path: string): void => void [names.add(path), known.add(path)]

@@ -35,7 +35,8 @@ const END_OF_VALUE = /[ \t]*(?:#[^\n]*)?(?:\n|$)/y
 export function parseEnvFile(text: string, name: string): EnvEntry[] {
   const normal = pastedLines(text).replaceAll(/\r\n?/g, '\n')
   const entries: EnvEntry[] = []
-  let [from, line] = [0, 1]
+  let from = 0
+  let line = 1
   while (from < normal.length) {
     const { entry, end } = readEntry(normal, from, line, name)
     if (entry !== undefined) entries.push(entry)

@@ -31,7 +31,8 @@ for (const [kind, damage] of Object.entries(DAMAGES))
     const { dir, config } = dataFolder(t)
     patchConfigFile(config, { region: 'eu' })
     patchConfigFile(config, { name: 'last' })
-    const [whole, damaged] = [readFileSync(config), damage(readFileSync(config))]
+    const whole = readFileSync(config)
+    const damaged = damage(readFileSync(config))
     writeFileSync(config, damaged)
     t.deepEqual(readConfigFile(config), { region: 'eu', name: 'last' })
     recoverAll(dir)
@@ -221,7 +222,8 @@ test('the error for deleted secrets names their copy, before and after a start h
 
 test('missing bans come back and wait for the owner, who resets them by deleting the file again', (t) => {
   const { dir } = dataFolder(t)
-  const [file, lists] = [join(dir, 'people.json'), '{"friends":[],"bans":[{"name":"eve"}],"invitations":[]}']
+  const file = join(dir, 'people.json')
+  const lists = '{"friends":[],"bans":[{"name":"eve"}],"invitations":[]}'
   saveState(file, lists)
   rmSync(file)
   recoverAll(dir)

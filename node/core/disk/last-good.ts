@@ -75,7 +75,8 @@ export function keptCopyPath(file: string): string | undefined {
 
 /** Undefined unless the file is damaged, or is missing and has a damaged copy. Changes nothing. */
 export function damageOf(file: string): Damage | undefined {
-  const [isDamaged, bytes] = [FILES.get(basename(file)), bytesOf(existsSync(file) ? file : copyOf(file))]
+  const isDamaged = FILES.get(basename(file))
+  const bytes = bytesOf(existsSync(file) ? file : copyOf(file))
   if (isDamaged === undefined || bytes === undefined) return undefined
   const copy = goodCopyOf(file)
   return isDamaged(bytes, copy) ? { file, bytes, copy } : undefined
@@ -105,7 +106,8 @@ export function saveState(file: string, content: string): void {
 
 /** Brings the copy of a file up to date. A copy that cannot be written is removed, because an outdated one would undo a change. */
 export function keepCopy(file: string): void {
-  const [bytes, copy] = [bytesOf(file), copyOf(file)]
+  const bytes = bytesOf(file)
+  const copy = copyOf(file)
   // A file that is missing, or that a failing disk cannot read, needs its copy most.
   if (bytes === undefined || bytesOf(copy)?.equals(bytes) === true) return
   try {

@@ -124,7 +124,8 @@ function lineAt(bytes: Uint8Array, place: number): number {
 
 /** A line feed is never a part of another letter in UTF-8, so each line can be checked by itself. */
 function firstInvalidLine(bytes: Uint8Array): number {
-  let [line, from] = [1, 0]
+  let line = 1
+  let from = 0
   for (;;) {
     const end = bytes.indexOf(10, from)
     if (end === -1 || !isUtf8(bytes.subarray(from, end))) return line

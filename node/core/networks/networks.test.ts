@@ -63,7 +63,8 @@ test('a text that a chat has broken is read, and one with a wrong or missing let
 test('secrets are kept for their owner alone, and a damaged file is no empty one', (t) => {
   const dir = folder(t)
   t.is(knownNetwork(dir, 'lab'), undefined)
-  const [lab, club] = [newSecret(), newSecret()]
+  const lab = newSecret()
+  const club = newSecret()
   keepNetwork(dir, 'lab', { secret: lab, addresses })
   keepNetwork(dir, 'club', { secret: club, addresses: [] })
   t.is(statSync(join(dir, 'networks.json')).mode & 0o777, 0o600)
@@ -79,7 +80,8 @@ test('secrets are kept for their owner alone, and a damaged file is no empty one
 
 test('a secret that another one of this name replaces stays known, and comes back', (t) => {
   const dir = folder(t)
-  const [mine, theirs] = [newSecret(), newSecret()]
+  const mine = newSecret()
+  const theirs = newSecret()
   t.is(keepNetwork(dir, 'lab', { secret: mine, addresses }).replaced, undefined)
   t.is(keepNetwork(dir, 'lab', { secret: mine, addresses: [] }).replaced, undefined, 'only its addresses are new')
   const { replaced = '', undo } = keepNetwork(dir, 'lab', { secret: theirs, addresses })

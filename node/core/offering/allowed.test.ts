@@ -1,7 +1,9 @@
 import test from 'ava'
 import { changeAllowed, servesFriends } from './allowed.ts'
 
-const [SELF, ANNA, BEN] = ['self', 'anna', 'ben']
+const SELF = 'self'
+const ANNA = 'anna'
+const BEN = 'ben'
 
 test('a word takes the place of the one before it, and single machines stay beside friends', (t) => {
   t.deepEqual(changeAllowed([SELF, '*'], ['friends'], []), [SELF, 'friends'])

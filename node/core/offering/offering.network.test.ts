@@ -30,7 +30,8 @@ test('a paused machine takes no new jobs, also after a restart, until the time i
 })
 
 test('a pause lets jobs go on, and with now ends them', async (t) => {
-  const [begun, ends] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
+  const begun = Promise.withResolvers<void>()
+  const ends = Promise.withResolvers<number>()
   const program = async (): Promise<number> => {
     begun.resolve()
     return await ends.promise
@@ -54,7 +55,8 @@ test('a pause lets jobs go on, and with now ends them', async (t) => {
 test('what still runs at the end of the hours is ended', async (t) => {
   let wallMs = new Date('2026-12-22T12:00').getTime()
   const clock = { monoMs: () => systemClock.monoMs(), wallMs: () => wallMs }
-  const [begun, ends] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
+  const begun = Promise.withResolvers<void>()
+  const ends = Promise.withResolvers<number>()
   const program = async (): Promise<number> => {
     begun.resolve()
     return await ends.promise

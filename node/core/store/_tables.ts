@@ -31,7 +31,8 @@ function unsnappy(packed: Buffer): Buffer {
   const out = Buffer.alloc(reader.varint())
   for (let at = 0; at < out.length; ) {
     const tag = reader.uint(1)
-    const [kind, size] = [tag & 3, tag >> 2]
+    const kind = tag & 3
+    const size = tag >> 2
     if (kind === 0) {
       at += reader.take((size < 60 ? size : reader.uint(size - 59)) + 1).copy(out, at)
       continue
@@ -55,7 +56,9 @@ export function tableContent(table: Buffer): Buffer {
   const index = block(footer)
   const entries = new Reader(index)
   while (entries.at < index.length - 4 * (1 + index.readUInt32LE(index.length - 4))) {
-    const [, keyBytes] = [entries.varint(), entries.varint(), entries.varint()]
+    entries.varint() // Bytes shared with the previous key.
+    const keyBytes = entries.varint()
+    entries.varint() // Length of the value.
     entries.take(keyBytes)
     blocks.push(block(entries))
   }

@@ -37,7 +37,9 @@ function anyOf(list: string): RegExp {
   return new RegExp(`^(?:${list.trim().split(/\s+/).join('|')})${LEFTOVER}$`)
 }
 
-const [IS_PRIVATE, IS_OTHER, IS_BEFORE_START] = [anyOf(PRIVATE), anyOf(OTHERS), anyOf(BEFORE_START)]
+const IS_PRIVATE = anyOf(PRIVATE)
+const IS_OTHER = anyOf(OTHERS)
+const IS_BEFORE_START = anyOf(BEFORE_START)
 
 export function isOfNode(name: string): boolean {
   return IS_PRIVATE.test(name) || IS_OTHER.test(name)

@@ -10,7 +10,8 @@ const SLICE_MS = 10
 /** How deep the tables of leases and jobs lie in a snapshot. Everything below is written in one piece. */
 const TABLE_DEPTH = 5
 /** How V8 marks the begin and the end of an object. Its properties lie between, and their number behind. */
-const [BEGIN, END] = [Buffer.from('o'), Buffer.from('{')]
+const BEGIN = Buffer.from('o')
+const END = Buffer.from('{')
 /** Has what a snapshot has: tables, rows below them, byte arrays, and text that V8 aligns. */
 const SAMPLE = { hash: Uint8Array.of(1), a: { b: { c: { d: { row: ['ü€', { key: Uint8Array.of(2, 3) }] } } } }, z: 1 }
 

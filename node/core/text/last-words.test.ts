@@ -48,7 +48,8 @@ test('vLLM on several GPUs: the error of a worker explains the end', (t) => {
   ]
   t.is(reasonIn(log), OUT_OF_MEMORY)
   // The lines of processes that end at the same time mix.
-  const [one, other] = [by('(Worker_TP0 pid=1) ', `${TRACE}\n${OUT_OF_MEMORY}`), by('(Worker_TP1 pid=2) ', TRACE)]
+  const one = by('(Worker_TP0 pid=1) ', `${TRACE}\n${OUT_OF_MEMORY}`)
+  const other = by('(Worker_TP1 pid=2) ', TRACE)
   t.is(reasonIn(one.flatMap((line, at) => [line, other[at] ?? '']).concat(API_SERVER)), OUT_OF_MEMORY)
 })
 

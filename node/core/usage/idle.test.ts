@@ -7,7 +7,9 @@ const gpu = (now: Levels, peak: Levels = { utilisationPct: 100, memoryMib: 9000 
 const cpu = (utilisationPct: number) => ({ unit: 'cpu', now: { utilisationPct }, peak: {} })
 const BUSY = { peer: 'busy', idleMs: 0, meters: [gpu({ utilisationPct: 97 }), cpu(10)] }
 const idle = (idleMs: number, more = {}) => ({
-  ...{ peer: 'idle', idleMs, meters: [gpu({ utilisationPct: 0 }), cpu(10)] },
+  peer: 'idle',
+  idleMs,
+  meters: [gpu({ utilisationPct: 0 }), cpu(10)],
   ...more
 })
 
@@ -19,7 +21,11 @@ test('GPUs that are busy, or have done nothing for a short time, do not count as
 
 test('if a member has not got its data, that is the reason', (t) => {
   t.deepEqual(findIdle([BUSY, idle(IDLE_MS, { dataPct: 34 })]), {
-    ...{ reason: IdleReason.data, peers: ['idle'], busy: ['busy'], idleMs: IDLE_MS, dataPct: 34 }
+    reason: IdleReason.data,
+    peers: ['idle'],
+    busy: ['busy'],
+    idleMs: IDLE_MS,
+    dataPct: 34
   })
 })
 

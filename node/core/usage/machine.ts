@@ -77,7 +77,8 @@ export class MachineUsage {
 
   /** Looks at the cores and the memory, which the node does by itself every ten seconds. */
   measure(): void {
-    const [before, now] = [this.#last, coreTimes()]
+    const before = this.#last
+    const now = coreTimes()
     this.#last = now
     const allMs = now.allMs - before.allMs
     const busy = allMs === 0 ? {} : { utilisationPct: rounded((100 * (now.busyMs - before.busyMs)) / allMs) }
@@ -88,7 +89,8 @@ export class MachineUsage {
 
 /** Of all cores together, since the machine was started. */
 function coreTimes(): { busyMs: number; allMs: number } {
-  let [busyMs, allMs] = [0, 0]
+  let busyMs = 0
+  let allMs = 0
   for (const { times } of cpus()) {
     const sum = times.user + times.nice + times.sys + times.irq + times.idle
     allMs += sum

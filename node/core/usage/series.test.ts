@@ -40,9 +40,11 @@ test('with a limit, the oldest values go and the entries stay as fine as they ar
 })
 
 test('another node that adds the points has the same series, on its own clock', (t) => {
-  const [series, copy] = [new Series(), new Series()]
+  const series = new Series()
+  const copy = new Series()
   for (let at = 0; at < 3 * 3_600_000; at += 5000) series.add(at, { utilisationPct: (at / 60_000) % 100, powerW: 300 })
-  const [now, aheadMs] = [3 * 3_600_000, 12_345]
+  const now = 3 * 3_600_000
+  const aheadMs = 12_345
   for (const { agoMs, ...levels } of series.points(now)) copy.add(now + aheadMs - agoMs, levels)
   t.deepEqual(copy.view(), { ...series.view(), startAt: aheadMs })
 })

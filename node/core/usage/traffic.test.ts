@@ -7,7 +7,8 @@ import { MonthlyTraffic } from './traffic.ts'
 test('traffic counts over restarts, until the month is over', (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-traffic-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
-  let [now, bytes] = [new Date(2026, 11, 30).getTime(), 500]
+  let now = new Date(2026, 11, 30).getTime()
+  let bytes = 500
   const open = () =>
     new MonthlyTraffic({ file: join(dir, 'traffic.json'), limitBytes: 1000, now: () => now, total: () => bytes })
   const first = open()

@@ -80,7 +80,8 @@ export class MonthlyTraffic {
   /** Bytes of this month. */
   get usedBytes(): number {
     const { total, now } = this.#options
-    const [bytes, month] = [total(), monthOf(now())]
+    const bytes = total()
+    const month = monthOf(now())
     this.#used = (month === this.#month ? this.#used : 0) + Math.max(0, bytes - this.#before)
     this.#month = month
     this.#before = bytes

@@ -52,7 +52,9 @@ export function checkPiece(value: unknown): UsagePiece {
           unit: unit.slice(0, MAX_TEXT),
           model: model.slice(0, MAX_TEXT),
           ...(isLevel(memoryTotalMib) ? { memoryTotalMib } : {}),
-          ...{ now: checkLevels(now), mean: checkLevels(mean), peak: checkLevels(peak) },
+          now: checkLevels(now),
+          mean: checkLevels(mean),
+          peak: checkLevels(peak),
           points: (Array.isArray(points) ? points.slice(-MAX_POINTS) : []).flatMap((point: unknown) => {
             const { agoMs } = (point ?? {}) as Partial<UsagePoint>
             return isLevel(agoMs) ? [{ agoMs, ...checkLevels(point) }] : []

@@ -21,7 +21,8 @@ export async function digestOfContent(file: string, without: ReadonlySet<string>
 
 /** The paths that only one of two archives has, or whose content differs. */
 export async function changedFiles(before: string, after: string): Promise<string[]> {
-  const [old, fresh] = [await digestsByPath(before), await digestsByPath(after)]
+  const old = await digestsByPath(before)
+  const fresh = await digestsByPath(after)
   return [...new Set([...old.keys(), ...fresh.keys()])].filter((path) => old.get(path) !== fresh.get(path))
 }
 

@@ -13,7 +13,8 @@ const it = canMount ? test : test.skip
 it(`a full disk is named as that, with what to do${canMount ? '' : ' [needs user namespaces]'}`, (t) => {
   const base = mkdtempSync(join(tmpdir(), 'swarm-full-'))
   t.teardown(() => rmSync(base, { recursive: true }))
-  const [source, disk] = [join(base, 'source'), join(base, 'disk')]
+  const source = join(base, 'source')
+  const disk = join(base, 'disk')
   for (const folder of [source, disk]) mkdirSync(folder)
   writeFileSync(join(source, 'noise'), randomBytes(3_000_000))
   const script = `

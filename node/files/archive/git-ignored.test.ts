@@ -150,7 +150,8 @@ function repository(t: ExecutionContext, files: Record<string, string>, variable
   )
   const git = (dir: string, line: string): string =>
     execFileSync('git', `-c user.name=a -c user.email=a@b -c protocol.file.allow=always ${line}`.split(' '), {
-      ...{ cwd: join(root, dir), env: { PATH: process.env['PATH'], ...user } },
+      cwd: join(root, dir),
+      env: { PATH: process.env['PATH'], ...user },
       encoding: 'utf8',
       stdio: 'pipe'
     })

@@ -17,7 +17,10 @@ const OWN_ENV = {
   // They can also name one that fetches missing objects.
   GIT_ALLOW_PROTOCOL: 'none',
   // A node that a git hook has started has these of another repository.
-  ...{ GIT_DIR: undefined, GIT_COMMON_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined }
+  GIT_DIR: undefined,
+  GIT_COMMON_DIR: undefined,
+  GIT_WORK_TREE: undefined,
+  GIT_INDEX_FILE: undefined
 }
 
 export interface GitSettings {

@@ -23,7 +23,9 @@ export async function readGroups(file: string): Promise<GroupedArchive> {
   const end = (await handle.stat()).size - FRAME_END.length
   const buffer = Buffer.allocUnsafe(PIECE_BYTES + LOOKAHEAD_BYTES)
   const groups: GroupedArchive['groups'] = new Map()
-  let [start, block, hash] = [FRAME_START.length, FRAME_START.length, createHash('sha256')]
+  let start = FRAME_START.length
+  let block = FRAME_START.length
+  let hash = createHash('sha256')
   for (let offset = 0; offset < end; offset += PIECE_BYTES) {
     const bytes = buffer.subarray(0, (await handle.read(buffer, 0, buffer.length, offset)).bytesRead)
     if (offset === 0 && !isSegmented(bytes)) return { file, groups }

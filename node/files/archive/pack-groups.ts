@@ -152,7 +152,8 @@ export class GroupPacker {
     using file = this.#unlessGone(dir, path, () => new SourceFile(dir, path))
     if (file === undefined) return
     const { info } = file
-    let [crc, length] = [0, 0]
+    let crc = 0
+    let length = 0
     async function* content(pieces: Iterable<Buffer>): AsyncGenerator<Buffer> {
       for (const piece of pieces) {
         crc = addCrc(crc, piece)

@@ -99,7 +99,8 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
       ? { entries: [], leftOut: [], warnings: [] }
       : await selectEntries(dir, { maxEntries, without, isOwn, signal })
   using earlier = cache?.take(dir)
-  const [clean, nowAt] = [earlier?.clean ?? new Map<string, string>(), cache?.now() ?? 0]
+  const clean = earlier?.clean ?? new Map<string, string>()
+  const nowAt = cache?.now() ?? 0
   if (isOwn !== false) warnings.push(...(await passwordWarnings(dir, entries, { clean, nowAt })))
   const partial = join(into, `.partial-${randomUUID()}`)
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
@@ -192,7 +193,8 @@ async function asPatch(
   const partialBytes = archiveBytesOf(groups.filter(({ isInBase }) => !isInBase))
   const removedBytes = base.blob.sizeBytes - lengthOf(groups.filter(({ isInBase }) => isInBase))
   if (base.link === undefined || partialBytes + removedBytes > base.blob.sizeBytes * MAX_CHANGED_SHARE) return undefined
-  const [baseFile, file] = [join(into, `base-${randomUUID()}`), join(into, `patch-${randomUUID()}`)]
+  const baseFile = join(into, `base-${randomUUID()}`)
+  const file = join(into, `patch-${randomUUID()}`)
   try {
     await link(base.link, baseFile)
   } catch {
@@ -213,7 +215,8 @@ async function write(
 ): Promise<void> {
   await using target = await open(file, 'wx', 0o600)
   const batch = Buffer.allocUnsafe(WRITE_BYTES)
-  let [sizeBytes, filled] = [0, FRAME_START.copy(batch)]
+  let sizeBytes = 0
+  let filled = FRAME_START.copy(batch)
   const flush = async (): Promise<void> => {
     check(sizeBytes + filled)
     await writeAll(target, batch.subarray(0, filled), sizeBytes)

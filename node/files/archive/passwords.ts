@@ -49,7 +49,8 @@ export async function passwordWarnings(
   files: ReadonlyArray<{ path: string; sizeBytes: number; info?: Stats | undefined }>,
   { keepHere = ignoreAdvice, clean, nowAt = 0 }: PasswordOptions = {}
 ): Promise<string[]> {
-  const [wasClean, isSettled] = [new Map(clean), settledAt(nowAt)]
+  const wasClean = new Map(clean)
+  const isSettled = settledAt(nowAt)
   clean?.clear()
   const candidates = files
     .map(({ path, sizeBytes, info }) => ({

@@ -90,7 +90,8 @@ function frameHeaderBytes(frame: Buffer): number {
 
 /** The complete blocks at the start. The last one of a frame loses its mark, so that more can follow. */
 function openBlocks(bytes: Buffer): { blocks: Buffer; isEnd: boolean } {
-  let [at, isEnd] = [0, false]
+  let at = 0
+  let isEnd = false
   while (!isEnd && at + blockBytes(bytes, at) <= bytes.length) {
     const length = blockBytes(bytes, at)
     isEnd = (bytes.readUInt8(at) & 1) === 1

@@ -83,7 +83,8 @@ function readPax(content: Buffer): TarOverrides | undefined {
     const record = content.subarray(at + digits.length + 1, end - 1)
     const equals = record.indexOf('=')
     if (digits === '' || end > content.length || content[end - 1] !== 0x0a || equals < 0) return undefined
-    const [key, value] = [record.toString('latin1', 0, equals), record.subarray(equals + 1)]
+    const key = record.toString('latin1', 0, equals)
+    const value = record.subarray(equals + 1)
     if (key === 'path') overrides.path = nameOf(value)
     else if (key === 'linkpath') overrides.target = nameOf(value)
     else if (key === 'size') overrides.sizeBytes = Number(value.toString('latin1'))

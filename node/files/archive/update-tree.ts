@@ -17,7 +17,8 @@ export interface TreeUpdate extends Pick<InspectOptions, 'maxBytes' | 'maxUnpack
 
 /** Nothing else may use the tree meanwhile. After an error it is neither of the two. */
 export async function updateTree(tree: string, { before, after, scratch, ...limits }: TreeUpdate): Promise<void> {
-  const [difference, staged] = [join(scratch, 'difference'), join(scratch, 'staged')]
+  const difference = join(scratch, 'difference')
+  const staged = join(scratch, 'staged')
   await writeDifference(before, after, difference)
   const removed = await inspectArchive(difference, limits)
   await writeDifference(after, before, difference)
@@ -56,7 +57,8 @@ async function replaceEntries(
   }
   for (const { type, path } of added) {
     enter(parentOf(path))
-    const [from, to] = [pathIn(staged, path), pathIn(tree, path)]
+    const from = pathIn(staged, path)
+    const to = pathIn(tree, path)
     const existing = lstatSync(to, { throwIfNoEntry: false })
     if (existing !== undefined && !(type === 'folder' && existing.isDirectory() && kept.delete(path)))
       throw new Error('an entry appears twice')

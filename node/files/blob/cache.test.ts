@@ -181,7 +181,8 @@ test('if the disk has less room than the limit allows, only as many blobs are de
 })
 
 test('a full cache names the setting to raise, and deletes nothing', async (t) => {
-  const [held, idle] = [memoryBlob({ a: lengths(20) }), memoryBlob({ a: lengths(5) }, 2)]
+  const held = memoryBlob({ a: lengths(20) })
+  const idle = memoryBlob({ a: lengths(5) }, 2)
   const { cache } = await opened(t, roomFor(held, idle))
   await fill(cache, held, 'job')
   await fill(cache, idle, 'other')
@@ -234,7 +235,8 @@ test('data sets of empty files take room too, also after a restart', async (t) =
 })
 
 test('a release works for all other blobs if one is damaged on the disk', async (t) => {
-  const [one, two] = [memoryBlob({ a: lengths(60) }), memoryBlob({ b: lengths(40) })]
+  const one = memoryBlob({ a: lengths(60) })
+  const two = memoryBlob({ b: lengths(40) })
   const { cache, dir } = await opened(t, roomFor(one, two))
   await fill(cache, one, 'job')
   await fill(cache, two, 'job')
@@ -270,7 +272,8 @@ test('a write that is running at the release is completed, and never counts for 
 
 test('verifying a large blob after a restart of the machine does not delay another one', async (t) => {
   const first = await opened(t)
-  const [large, small] = [memoryBlob({ a: lengths(90) }), memoryBlob({ b: lengths(2) })]
+  const large = memoryBlob({ a: lengths(90) })
+  const small = memoryBlob({ b: lengths(2) })
   await fill(first.cache, large, 'job')
   await first.cache.close()
   const { cache } = await opened(t, undefined, first.dir)
@@ -287,7 +290,8 @@ test('verifying a large blob after a restart of the machine does not delay anoth
 test('on a full disk, blobs that nobody holds go until there is room for jobs', async (t) => {
   let freeBytes = Infinity
   const { cache } = await opened(t, undefined, undefined, async () => freeBytes)
-  const [idle, held] = [memoryBlob({ a: lengths(2) }), memoryBlob({ b: lengths(3) })]
+  const idle = memoryBlob({ a: lengths(2) })
+  const held = memoryBlob({ b: lengths(3) })
   await fill(cache, idle, 'ended')
   await fill(cache, held, 'running')
   await cache.release('ended')

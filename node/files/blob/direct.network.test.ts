@@ -14,7 +14,8 @@ test('a long transfer that began over a relay goes on over the direct connection
   const relay = await startRelay()
   t.teardown(() => relay.stop())
   const at = String(relay.getMultiaddrs()[0])
-  const [a, b] = [await startBehind(at), await startBehind(at)]
+  const a = await startBehind(at)
+  const b = await startBehind(at)
   t.teardown(a.stop)
   t.teardown(b.stop)
   await connectThrough(at, a.node, b.node.peerId)

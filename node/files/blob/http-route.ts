@@ -89,7 +89,8 @@ async function stream(holding: Holding, chunks: readonly number[], response: Ser
 
 /** Length of the answer; undefined if some of the chunks are not here. */
 async function sizeOf(holding: Holding, chunks: readonly number[]): Promise<number | undefined> {
-  const [have, manifest] = [await holding.bitfield(), await holding.manifest()]
+  const have = await holding.bitfield()
+  const manifest = await holding.manifest()
   if (!chunks.every((index) => have.has(index))) return undefined
   return chunks.reduce((sum, index) => sum + sentLength(manifest.chunks[index]?.length ?? 0), 0)
 }

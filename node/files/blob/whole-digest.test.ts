@@ -43,7 +43,8 @@ test('after another boot of the machine a complete file is verified, and the res
   const dir = join(await scratch(t), 'cache')
   const before = new BlobCache({ dir, maxBytes: 2 ** 30 })
   await before.open()
-  const [whole, part] = [await before.hold(listOf(), 'me'), await before.hold(listOf('other'), 'me')]
+  const whole = await before.hold(listOf(), 'me')
+  const part = await before.hold(listOf('other'), 'me')
   for (const { index, at, length } of whole.sealed.chunks) await whole.write(index, CONTENT.subarray(at, at + length))
   t.is(part.have.count, 0)
   await part.write(0, CONTENT.subarray(0, MIB))

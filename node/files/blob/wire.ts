@@ -148,7 +148,8 @@ export async function* receiveChunks(
   from: string
 ): AsyncGenerator<ReceivedChunk> {
   for (const { index, length } of chunks) {
-    const [gotIndex, gotLength] = [await reader.uint32(), await reader.uint32()]
+    const gotIndex = await reader.uint32()
+    const gotLength = await reader.uint32()
     if (gotLength === FAILED) {
       const size = await reader.uint32()
       if (size > MAX_REQUEST_BYTES) throw malformed('the reply')

@@ -37,7 +37,11 @@ export async function arrive(
       manifest: { sha256: manifest.digest, sizeBytes: manifest.bytes.length },
       sizeBytes: manifest.sizeBytes
     },
-    ...{ folder, staging: join(lease, 'staging'), gate: async () => undefined, cache, holder: 'lease' },
+    folder,
+    staging: join(lease, 'staging'),
+    gate: async () => undefined,
+    cache,
+    holder: 'lease',
     sources: [new LocalSource('requester', async () => counting, true), ...members],
     requester: 'requester',
     store: () => directSource(manifest, { links: async (_, files) => await holding.links!(files) }, hosts, dir),

@@ -34,7 +34,9 @@ test('variables come before profiles, and a wrong profile is not replaced by the
   )
   t.like(await read(), { region: 'eu-west-1', keys: undefined })
   t.like(await read({ AWS_PROFILE: 'ann.lab' }), {
-    ...{ endpoint: 'http://127.0.0.1:1', region: 'garage', addressing: 'virtual' },
+    endpoint: 'http://127.0.0.1:1',
+    region: 'garage',
+    addressing: 'virtual',
     keys: { accessKeyId: 'a', secretAccessKey: 'b#;"=' }
   })
   const variables = { AWS_ACCESS_KEY_ID: 'x', AWS_SECRET_ACCESS_KEY: 'y', AWS_ENDPOINT_URL: 'http://127.0.0.1:3' }

@@ -15,7 +15,8 @@ const BUCKET = { url: 's3://lab/d/' }
 const LARGE = Buffer.alloc(9 * 2 ** 20, 'seven b')
 
 async function setUp(t: ExecutionContext, handle: Parameters<typeof listen>[0], silentMs?: number) {
-  const [{ url: origin, close }, dir] = [await listen(handle), await scratch(t)]
+  const { url: origin, close } = await listen(handle)
+  const dir = await scratch(t)
   const buckets = new Buckets({ dataDir: dir, silentMs })
   t.teardown(() => (buckets.close(), close()))
   buckets.logins.set([BUCKET.url], { endpoint: origin, region: 'us-east-1', keys: KEYS })
@@ -85,7 +86,8 @@ test("the bucket's region is found, and a job keeps its server across logins and
 })
 
 test('60,000 objects are a dataset, and an endless listing is refused', async (t) => {
-  let [pages, chars] = [60, 20]
+  let pages = 60
+  let chars = 20
   const { buckets } = await setUp(t, ({ url = '' }, response) => {
     const page = Number(/token=(\d+)/.exec(url)?.[1] ?? 1)
     const keys = Array.from({ length: 1000 }, (_, at) => [`${page}/${at}.jpg`.padStart(chars, '0'), 100_000] as const)
@@ -193,7 +195,8 @@ test('a server that stalls fails the listing and the download', async (t) => {
     (_, response) => response.writeHead(200, { etag: '"1"', 'content-length': 3 }).write('a'),
     250
   )
-  const [location, patient] = [{ url: `${origin}/a` }, new Buckets({ dataDir: dir })]
+  const location = { url: `${origin}/a` }
+  const patient = new Buckets({ dataDir: dir })
   const holding = await buckets.holding(location, await patient.list(location))
   const message = /no data received.*check that server/
   await Promise.all([

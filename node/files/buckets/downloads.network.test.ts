@@ -78,7 +78,8 @@ function send(how: Behavior, bytes: Buffer, { headers, method }: IncomingMessage
 }
 
 async function setUp(t: ExecutionContext, how: Behavior, content: typeof SMALL) {
-  const [{ url: origin, close }, dir] = [await listen(serve(how, content)), await scratch(t)]
+  const { url: origin, close } = await listen(serve(how, content))
+  const dir = await scratch(t)
   const buckets = new Buckets({ dataDir: dir, silentMs: 120_000 })
   t.teardown(() => (buckets.close(), close()))
   const hold = async (url: string): Promise<Holding> => {

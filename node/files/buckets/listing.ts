@@ -80,7 +80,9 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
     if (xml?.name !== 'ListBucketResult') throw invalid()
     const isEncoded = textOf(xml, 'EncodingType') === 'url'
     for (const row of childrenOf(xml, 'Contents')) {
-      const [written, size, etag] = [textOf(row, 'Key'), textOf(row, 'Size'), etagOf(textOf(row, 'ETag'))]
+      const written = textOf(row, 'Key')
+      const size = textOf(row, 'Size')
+      const etag = etagOf(textOf(row, 'ETag'))
       const key = isEncoded ? unescape(written.replaceAll('+', ' ')) : written
       if (!key.startsWith(prefix) || !/^\d+$/.test(size)) throw invalid()
       const path = key.slice(prefix.length)
@@ -152,7 +154,8 @@ async function isWebPage(content: Readable): Promise<boolean> {
 
 async function hashChunks(body: AsyncIterable<Buffer>, onHashed: (bytes: number) => void): Promise<ManifestChunk[]> {
   const chunks: ManifestChunk[] = []
-  let [digest, length] = [createHash('sha256'), 0]
+  let digest = createHash('sha256')
+  let length = 0
   for await (let rest of body)
     while (rest.length > 0) {
       const part = rest.subarray(0, MIN_CHUNK_BYTES - length)

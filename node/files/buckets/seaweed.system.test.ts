@@ -16,7 +16,8 @@ test.after.always(async () => await (await starting)?.stop())
 
 async function setUp(t: ExecutionContext) {
   const { login, rclone } = await (starting ??= startSeaweed())
-  const [dir, folder] = [await scratch(t), await scratch(t)]
+  const dir = await scratch(t)
+  const folder = await scratch(t)
   const buckets = new Buckets({ dataDir: dir })
   t.teardown(() => buckets.close())
   await mkdir(join(folder, 'sub'))
@@ -33,7 +34,8 @@ it(`a prefix arrives directly or through the requester, and later only what chan
   await rclone(['copy', '--s3-directory-markers', folder, 's3:lab/my data'])
   await rclone(['rcat', 's3:lab/my data2/other'], 'other')
   const first = await hold('s3://lab/my data')
-  const [direct, relayed] = [await arrive(first, dir, hosts), await arrive(first, await scratch(t), ['on'])]
+  const direct = await arrive(first, dir, hosts)
+  const relayed = await arrive(first, await scratch(t), ['on'])
   t.deepEqual([direct.relayed, relayed.relayed > 0], [0, true])
   for (const got of [direct, relayed]) await execa('diff', ['-r', '-x', '.complete', folder, got.folder])
   await rclone(['rcat', 's3:lab/my data/sub/deep'], 'SUB/DEEP')

@@ -38,7 +38,8 @@ export class StoredSet extends ListedSet {
       const error = sourceError(cause, this.#host)
       const before = this.#failing.get(index)
       const isSameOutage = before !== undefined && startMonoMs - before.lastMonoMs < this.#patienceMs
-      const [sinceMonoMs, lastMonoMs] = [isSameOutage ? before.sinceMonoMs : startMonoMs, performance.now()]
+      const sinceMonoMs = isSameOutage ? before.sinceMonoMs : startMonoMs
+      const lastMonoMs = performance.now()
       this.#failing.set(index, { sinceMonoMs, lastMonoMs })
       if (!isTransient(error) || !isSameOutage || lastMonoMs - sinceMonoMs < this.#patienceMs) throw error
       throw new BlobError(BlobErrorCode.refused, `${error.message}; check that server, or try again later`, { cause })

@@ -98,7 +98,8 @@ async function uploadParts(
   const uploadId = await beginParts(client, request)
   try {
     await forEach([...parts.keys()], async (index) => {
-      const [at, partNumber] = [index * partBytes, String(index + 1)]
+      const at = index * partBytes
+      const partNumber = String(index + 1)
       const etag = await put(at, Math.min(partBytes, sizeBytes - at), { partNumber, uploadId })
       const escaped = etag.replace(/[&<>]/g, (char) => `&#${char.charCodeAt(0)};`)
       parts[index] = `<Part><PartNumber>${partNumber}</PartNumber><ETag>${escaped}</ETag></Part>`

@@ -22,14 +22,14 @@ test('the result of an earlier job does not pass through the requester, unless n
     const dir = await scratch(t)
     const set = new ArrivingSet({
       dataset: { name: 'prep', manifest: { sha256: digest, sizeBytes: bytes.length }, sizeBytes },
-      ...{ folder: join(dir, 'data'), staging: join(dir, 'staging'), gate: async () => undefined },
-      ...{
-        cache: await cacheOf(t),
-        holder: 'lease',
-        sources: [requester],
-        requester: 'requester',
-        holderSources: [holderSource]
-      },
+      folder: join(dir, 'data'),
+      staging: join(dir, 'staging'),
+      gate: async () => undefined,
+      cache: await cacheOf(t),
+      holder: 'lease',
+      sources: [requester],
+      requester: 'requester',
+      holderSources: [holderSource],
       signal: new AbortController().signal
     })
     await set.run()
@@ -47,8 +47,13 @@ test('a result with only an empty file arrives', async (t) => {
   const { digest, bytes, sizeBytes } = result.sealed
   await new ArrivingSet({
     dataset: { name: 'prep', manifest: { sha256: digest, sizeBytes: bytes.length }, sizeBytes },
-    ...{ folder: join(dir, 'data'), staging: join(dir, 'staging'), gate: async () => undefined },
-    ...{ cache: await cacheOf(t), holder: 'lease', requester: 'requester', signal: new AbortController().signal },
+    folder: join(dir, 'data'),
+    staging: join(dir, 'staging'),
+    gate: async () => undefined,
+    cache: await cacheOf(t),
+    holder: 'lease',
+    requester: 'requester',
+    signal: new AbortController().signal,
     sources: [new LocalSource('requester', async () => result, true)]
   }).run()
   t.is(await readFile(join(dir, 'data', 'done'), 'utf8'), '')
@@ -78,8 +83,14 @@ async function setFrom(t: ExecutionContext, hub: WebSource, ofRequester: WebSour
   const { digest, bytes, sizeBytes } = LIST
   return new ArrivingSet({
     dataset: { name: 'tool', manifest: { sha256: digest, sizeBytes: bytes.length }, sizeBytes },
-    ...{ folder: join(dir, 'data'), staging: join(dir, 'staging'), gate: async () => undefined },
-    ...{ cache: await cacheOf(t), holder: 'lease', requester: 'requester', hub: () => hub, silencePatienceMs: 1500 },
+    folder: join(dir, 'data'),
+    staging: join(dir, 'staging'),
+    gate: async () => undefined,
+    cache: await cacheOf(t),
+    holder: 'lease',
+    requester: 'requester',
+    hub: () => hub,
+    silencePatienceMs: 1500,
     sources: [new LocalSource('requester', async () => new ListedSet(LIST, ofRequester), true)],
     signal: new AbortController().signal
   })

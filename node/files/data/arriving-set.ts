@@ -167,7 +167,8 @@ export class ArrivingSet implements ServedSet {
     const { sha256: whole, sizeBytes } = sealed.files[file]!
     const [start, end] = whole === undefined || from >= to ? [from, to] : [0, sizeBytes]
     while (start < end) {
-      const [fetch, next] = [this.#fetches.at(-1), this.#nextFetch.promise]
+      const fetch = this.#fetches.at(-1)
+      const next = this.#nextFetch.promise
       try {
         return await unlessAborted(Promise.resolve(fetch?.ensure(file, start, end)), this.#failed.signal)
       } catch {

@@ -34,7 +34,8 @@ test('a set lists its files in order, no chunk spans two files, and equal conten
 })
 
 test('files are hashed once, also across restarts of the node, until they change', async (t) => {
-  const [storeDir, dir] = [await scratch(t), await scratch(t)]
+  const storeDir = await scratch(t)
+  const dir = await scratch(t)
   const root = await writeSet(join(dir, 'set'), { 'a.bin': noise(MIB, 1), 'b.bin': noise(MIB, 2) })
   let read = 0
   /** Counts the files that are read: each leaves a record. */

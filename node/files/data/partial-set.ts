@@ -120,7 +120,8 @@ export class PartialSet implements ServedSet {
   progress(): SetProgress {
     const { name, sizeBytes } = this
     const { fetchedBytes = 0, fromMembersBytes = 0 } = this.#downloader ?? {}
-    let [haveBytes, cachedBytes] = [0, 0]
+    let haveBytes = 0
+    let cachedBytes = 0
     for (const [{ start, end }, wasCached] of this.#used) {
       haveBytes += end - start
       if (wasCached) cachedBytes += end - start

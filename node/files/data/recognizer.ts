@@ -189,7 +189,8 @@ async function filesIn(archive: string, sizes: ReadonlySet<number>): Promise<Can
 /** The SHA-256 of the digests of all chunks. The library has those already, so datasets need not be read again. */
 async function digestOfChunks(content: AsyncIterable<Buffer>): Promise<string> {
   const whole = createHash('sha256')
-  let [chunk, filled] = [createHash('sha256'), 0]
+  let chunk = createHash('sha256')
+  let filled = 0
   for await (const piece of content)
     for (let at = 0; at < piece.length; ) {
       const part = piece.subarray(at, at + CHUNK_BYTES - filled)

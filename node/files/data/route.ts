@@ -126,7 +126,8 @@ async function sendBytes(response: ServerResponse, one: OneFile, start: number, 
   const { first, count } = chunksOf(manifest, file, start, end)
   for (let index = first; index < first + count; index++) {
     const { at = 0, length = 0 } = manifest.chunks[index] ?? {}
-    const [from, to] = [Math.max(start, at), Math.min(end, at + length)]
+    const from = Math.max(start, at)
+    const to = Math.min(end, at + length)
     await withoutIdleLimit(response, set.ensure(file, from, to))
     // Bytes behind this chunk are requested now and awaited in order.
     set.ensure(file, to, Math.min(end, to + READ_AHEAD_BYTES)).catch(() => {})

@@ -137,7 +137,8 @@ export async function leftOutOfSet(root: string, isMount = false): Promise<strin
     if (entries?.length === 0 && path !== '' && !/(?:^|\/)\./.test(path)) empty.push(`${shownName(path)}/`)
     for (const entry of entries ?? []) {
       if (seen - filter.leftOut.length > MAX_FILES) return
-      const [inside, target] = [join(path, nameOf(entry.name)), await realPathOf(entry, real)]
+      const inside = join(path, nameOf(entry.name))
+      const target = await realPathOf(entry, real)
       const found = entry.isSymbolicLink() ? await stat(target).catch(() => entry) : entry
       if (found.isDirectory()) {
         if (!above.includes(target)) await search(inside, target, [...above, target])

@@ -49,7 +49,8 @@ test('a name that the release lacks is refused with the nearest one', async (t) 
 test('a mirror that lacks the release or sends another list is named', async (t) => {
   const mirror = await testMirror(PACKAGES)
   const open = (url: string) => new DebianPackages({ dir: mkdtempSync(join(tmpdir(), 'apt-')), mirror: url })
-  const [packages, lost] = [open(mirror.url), open(`${mirror.url}/debian`)]
+  const packages = open(mirror.url)
+  const lost = open(`${mirror.url}/debian`)
   t.teardown(() => (packages.close(), lost.close(), mirror.close()))
   const refused = async (from: DebianPackages, message: RegExp) =>
     await t.throwsAsync(from.resolve('git'), { code: 'ERR_APT_MIRROR', message })

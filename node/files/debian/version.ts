@@ -14,9 +14,11 @@ function partsOf(version: string): string[] {
 
 /** A part is text and numbers in turn. */
 function comparePart(a: string, b: string): number {
-  const [ours, theirs] = [a.split(/(\d+)/), b.split(/(\d+)/)]
+  const ours = a.split(/(\d+)/)
+  const theirs = b.split(/(\d+)/)
   for (let at = 0; at < Math.max(ours.length, theirs.length); at++) {
-    const [one = '', other = ''] = [ours[at], theirs[at]]
+    const one = ours[at] ?? ''
+    const other = theirs[at] ?? ''
     const order = at % 2 === 0 ? compareText(one, other) : Number(BigInt(one) - BigInt(other))
     if (order !== 0) return order
   }

@@ -10,7 +10,8 @@ import { Images } from './images.ts'
 
 test('a registry with a certificate of its own is trusted if docker trusts it', async (t) => {
   const dir = await scratch(t)
-  const [key, cert] = [join(dir, 'key'), join(dir, 'cert')]
+  const key = join(dir, 'key')
+  const cert = join(dir, 'cert')
   const subject = ['-subj', '/CN=registry', '-addext', 'subjectAltName=IP:127.0.0.1']
   const made = ['req', '-x509', '-nodes', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-days', '2']
   execFileSync('openssl', [...made, ...subject, '-keyout', key, '-out', cert], { stdio: 'ignore' })

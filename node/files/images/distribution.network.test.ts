@@ -81,7 +81,8 @@ it(`${NEEDS} layers arrive from a registry, and from a pull-through cache that d
 
 it(`${NEEDS} a registry with passwords is read with the login that skopeo stored`, async (t) => {
   const dir = await scratch(t)
-  const [path, authFile] = [join(dir, 'passwords'), join(dir, 'auth.json')]
+  const path = join(dir, 'passwords')
+  const authFile = join(dir, 'auth.json')
   writeFileSync(path, PASSWORDS)
   const host = await startRegistry(t, { auth: { htpasswd: { realm: 'test', path } } })
   await skopeo('login', '--tls-verify=false', '--authfile', authFile, '-u', 'me', '-p', 'secret', host)

@@ -12,7 +12,8 @@ import { loginText } from './login.ts'
 const LAYER = layerOf({ 'etc/os-release': 'ID=test\n' })
 
 async function opened(t: ExecutionContext) {
-  const [registry, home] = [await testRegistry(), await scratch(t)]
+  const registry = await testRegistry()
+  const home = await scratch(t)
   const env = { HOME: home, PATH: `${join(home, 'bin')}:/usr/bin:/bin` }
   const images = new Images({ dir: await scratch(t), env, registries: [registry.host] })
   t.teardown(() => (images.close(), registry.close()))

@@ -125,7 +125,8 @@ function storedLogin(value: unknown): Login | undefined {
 function passwordIn(text: string): Login | undefined {
   const colon = text.indexOf(':')
   if (colon <= 0) return undefined
-  const [username, password] = [text.slice(0, colon), text.slice(colon + 1)]
+  const username = text.slice(0, colon)
+  const password = text.slice(colon + 1)
   return username === TOKEN_USER ? { identityToken: password } : { username, password }
 }
 

@@ -4,7 +4,10 @@ import { jobImage, OwnImages, type PackageFinder } from './own-images.ts'
 
 const digest = 'ab'.repeat(32)
 const pinned = {
-  ...{ name: '/home/ann/mine.tar', digest: `sha256:${'cd'.repeat(32)}`, host: '', root: '/home/ann/mine.tar' },
+  name: '/home/ann/mine.tar',
+  digest: `sha256:${'cd'.repeat(32)}`,
+  host: '',
+  root: '/home/ann/mine.tar',
   list: { digest, bytes: new Uint8Array(7), sizeBytes: 100 },
   holding: { name: 'first' }
 } as unknown as PinnedImage

@@ -94,7 +94,8 @@ export class OwnRegistries {
     const { env } = this.#options
     const known = this.#web.get(host)
     if (known !== undefined) return known
-    const [web, trusted] = [ownWebOptions(env), registryCertificates(host, env)]
+    const web = ownWebOptions(env)
+    const trusted = registryCertificates(host, env)
     const ca = trusted.length === 0 ? web.ca : [...(web.ca ?? getCACertificates()), ...trusted]
     const options = { ...web, ...(ca === undefined ? {} : { ca }) }
     this.#web.set(host, options)

@@ -38,7 +38,8 @@ test('a client that reads the response only after it has sent a large body still
 
 test.serial('after a complete body the client gets `100 Continue` until the response', async (t) => {
   const { jobApi, url } = await openJobApi(t, { bounds: { idleMs: 120_000 } })
-  const [hasBody, enough] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const hasBody = Promise.withResolvers<void>()
+  const enough = Promise.withResolvers<void>()
   jobApi.add({
     prefix: '/slow',
     async handle(request, response) {

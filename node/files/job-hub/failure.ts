@@ -50,7 +50,8 @@ export async function retrying<T>(
   work: () => Promise<T>,
   progress: () => number = () => 0
 ): Promise<T> {
-  let [best, sinceMs] = [progress(), performance.now()]
+  let best = progress()
+  let sinceMs = performance.now()
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs)) {
     try {
       return await work()

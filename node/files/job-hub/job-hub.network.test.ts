@@ -47,8 +47,15 @@ async function setUp(t: ExecutionContext) {
     const failures: string[] = []
     const notes: string[] = []
     const route = new JobHub({
-      ...{ cache, askRequester, client: models.providerHub, signal: ended.signal, patienceMs: 0 },
-      ...{ sets: () => [], members: () => [], trafficLeftBytes: () => Infinity, onUse() {} },
+      cache,
+      askRequester,
+      client: models.providerHub,
+      signal: ended.signal,
+      patienceMs: 0,
+      sets: () => [],
+      members: () => [],
+      trafficLeftBytes: () => Infinity,
+      onUse() {},
       onNote: async (text) => void notes.push(text),
       onFailed({ message }) {
         failures.push(message)

@@ -30,7 +30,8 @@ async function put(store: DiskStore, key: string, text: string): Promise<string>
 
 /** A body that tells when it was first read, and then waits for `go` after each chunk. */
 function slowBody(...texts: string[]): { body: Readable; begun: Promise<void>; go: () => void } {
-  const [begun, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const begun = Promise.withResolvers<void>()
+  const gate = Promise.withResolvers<void>()
   const body = Readable.from(
     (async function* () {
       for (const text of texts) {

@@ -212,7 +212,8 @@ export class Replicas {
   /** Brings the member's copy up to date: first the objects that it lacks, then the index. */
   async #sync(candidate: Candidate): Promise<void> {
     const { store } = this.#options
-    const [version, entries] = [store.version, store.entries()]
+    const version = store.version
+    const entries = store.entries()
     const theirs: unknown = await this.#post(candidate, 'version', {})
     if (!isVersion(theirs)) throw new Error('it sent no valid version')
     if (compareVersions(theirs, version) !== 0 || version.seq > 0) {

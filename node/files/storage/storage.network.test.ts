@@ -52,7 +52,8 @@ test('all members see the same files, and each file is on two disks', async (t) 
     t.deepEqual(await list(`${url}/run?list`), ['run/a b.pt 300000', 'run/c.json 2'])
     t.is(await list(`${url}/none?list`), 404)
   }
-  const [mine, theirs] = [await held(head!.disk), await held(other!.disk)]
+  const mine = await held(head!.disk)
+  const theirs = await held(other!.disk)
   t.deepEqual(mine, theirs)
   t.is(mine?.entries.length, 2)
   t.is((await fetch(`${other!.url}/run?deep`, { method: 'DELETE' })).status, 204)

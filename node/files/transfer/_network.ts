@@ -62,7 +62,10 @@ const nothing: Local = {
 
 function leaseOf({ log, paths, usage, lock, port = noPort, attach = noPort }: Serving): LocalLease {
   const lease = {
-    ...{ program: { log }, paths, usage: { feed: usage }, environment: { lock } },
+    program: { log },
+    paths,
+    usage: { feed: usage },
+    environment: { lock },
     ports: { connect: port },
     attachments: { open: attach }
   }

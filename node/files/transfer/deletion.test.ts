@@ -3,7 +3,8 @@ import { createIdentity } from '../../network/p2p/identity.ts'
 import { askToForget, signDeletion } from './deletion.ts'
 import { checkRequest } from './wire.ts'
 
-const [provider, other] = [createIdentity(), createIdentity()]
+const provider = createIdentity()
+const other = createIdentity()
 const asked = { provider: provider.peer, requester: other.peer, job: 'j-0011223344556677', digests: ['ab'.repeat(32)] }
 const statement = { ...asked, deletedAt: 1, remaining: [] }
 

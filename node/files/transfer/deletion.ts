@@ -22,7 +22,9 @@ const REMAINING = z.object({
 export type Remaining = z.infer<typeof REMAINING>
 
 const STATEMENT = z.object({
-  ...{ provider: z.string(), requester: z.string(), job: z.string() },
+  provider: z.string(),
+  requester: z.string(),
+  job: z.string(),
   /** The provider's wall clock, in ms. */
   deletedAt: z.int().min(0).max(8.64e15),
   /** The manifests that the request named. */

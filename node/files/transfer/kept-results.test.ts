@@ -16,7 +16,8 @@ import { askToKeep, KeptResults } from './kept-results.ts'
 const MIB = 1024 * 1024
 
 test('a kept result has all files of the packed one, and stays over a restart and on a full disk', async (t) => {
-  const [dir, work] = [await folder(t), await folder(t)]
+  const dir = await folder(t)
+  const work = await folder(t)
   const content = bytes(3 * MIB)
   await mkdir(join(work, 'shards'))
   await writeFile(join(work, 'shards/0.bin'), content)

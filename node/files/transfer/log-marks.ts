@@ -31,7 +31,8 @@ export class StreamSplitter {
 
   write(bytes: Uint8Array): void {
     const all = Buffer.concat([this.#held, bytes])
-    let [from, to] = [0, all.length]
+    let from = 0
+    let to = all.length
     for (let at = all.indexOf(0x1b); at >= 0; at = all.indexOf(0x1b, Math.max(at + 1, from))) {
       const next = all.subarray(at, at + STDOUT_MARK.length)
       const mark = [STDOUT_MARK, STDERR_MARK].find((each) => next.equals(each.subarray(0, next.length)))

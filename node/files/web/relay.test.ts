@@ -13,7 +13,8 @@ for (const [takesMs, expected] of [
   test.serial(
     `a provider that asks again joins a relayed download, which is kept if slow: ${takesMs} ms`,
     async (t) => {
-      let [requests, nowMs] = [0, performance.now()]
+      let requests = 0
+      let nowMs = performance.now()
       const clock = mock.method(performance, 'now', () => nowMs)
       t.teardown(() => clock.mock.restore())
       const { url, close } = await listen((_, response) => {

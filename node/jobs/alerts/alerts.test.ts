@@ -46,7 +46,10 @@ function watch() {
 
 const failed = (job: string) =>
   ({
-    ...{ job, name: 'train', endedAt: 900, members: [{ peer: 'p', name: 'bob' }] },
+    job,
+    name: 'train',
+    endedAt: 900,
+    members: [{ peer: 'p', name: 'bob' }],
     outcome: { cause: 'provider-lost', peer: 'p' }
   }) as unknown as JobView
 const cpu = { unit: 'cpu', model: 'cpu', mean: {}, peak: {} }

@@ -42,7 +42,10 @@ export function withJob(
     const row = job.plan.find((each) => each.peer === peer)
     const known = holders.get(peer)
     holders.set(peer, {
-      ...{ peer, name: row?.name ?? name, region: row?.region ?? '', fromAt: at },
+      peer,
+      name: row?.name ?? name,
+      region: row?.region ?? '',
+      fromAt: at,
       relation: row?.relation ?? 'unknown',
       ...(known === undefined && row?.attestedImage !== undefined && { attestedImage: row.attestedImage }),
       ...known,
@@ -52,7 +55,9 @@ export function withJob(
   }
   const content = contentOf(record)
   const entry: TrailEntry = {
-    ...{ job: job.job, name: job.spec.name, ...content },
+    job: job.job,
+    name: job.spec.name,
+    ...content,
     isFromHistory: job.plan.some(({ relation }) => relation === undefined),
     isDeletionRequested: job.spec.needs.forget === true,
     ...(before ?? { awaitedStudy: record?.origin?.study }),
@@ -73,10 +78,18 @@ export function fromHistory({ view, record }: HistoryEntry): TrailEntry {
   // Members without an epoch were only planned, as in a dry run.
   const members = view.members.filter(({ epoch }) => epoch > 0 || view.startedAt !== undefined)
   return {
-    ...{ job: view.job, name: view.name, endedAt: view.endedAt, ...contentOf(record) },
-    ...{ isFromHistory: true, isDeletionRequested: false },
+    job: view.job,
+    name: view.name,
+    endedAt: view.endedAt,
+    ...contentOf(record),
+    isFromHistory: true,
+    isDeletionRequested: false,
     holders: members.map(({ peer, name, region, relation }) => ({
-      ...{ peer, name, region, attempts: [view.attempt], fromAt: view.submittedAt },
+      peer,
+      name,
+      region,
+      attempts: [view.attempt],
+      fromAt: view.submittedAt,
       relation: relation ?? 'unknown',
       role: 'member'
     }))

@@ -48,7 +48,11 @@ test('an older job comes from the history, outlives it, and its 0.3.0 provider i
   await history.put([{ view, record, diskBytes: 0 } as unknown as HistoryEntry])
   const asked = Promise.withResolvers<void>()
   const audit = new Audit({
-    ...{ history, files, clock, trail: new Trail(store.audit, files, clock), library: { names: () => [] } },
+    history,
+    files,
+    clock,
+    trail: new Trail(store.audit, files, clock),
+    library: { names: () => [] },
     resultPlaces: { byWriter: async () => new Map() },
     p2p: { self: 'me', peers: () => [] },
     stateOf: () => ({ requester: { jobs: {} } }) as PeerState,

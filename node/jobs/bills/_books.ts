@@ -62,10 +62,15 @@ export async function openBooks(
   const friends = { [LAB.peer]: 'lab', [ANNA.peer]: 'anna', [ANNAS_LAPTOP.peer]: 'anna' }
   const parties = new Parties({ friends, removed: [], claimed: new Map() })
   const bills = new Bills({
-    ...{ self, paid, people: { contacts: { mine, friends, banned: [] }, parties }, now: () => DECEMBER_AT },
+    self,
+    paid,
+    people: { contacts: { mine, friends, banned: [] }, parties },
+    now: () => DECEMBER_AT,
     receipts: (query) => receipts.list(query),
     verify: (bytes) => receipts.verify(bytes),
-    ...{ spending: () => [], claims: () => [], ...more }
+    spending: () => [],
+    claims: () => [],
+    ...more
   })
   return { bills, receipts, mine }
 }

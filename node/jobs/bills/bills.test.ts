@@ -61,10 +61,14 @@ test('marking settles exactly the receipts of the statement, once, and can be un
 
 test('the other side sees the opposite total, and refuses what it has paid before', async (t) => {
   const shared = [hour(LAB, ANNA, 100), hour(ANNA, LAB, 30)]
-  const [lab, anna] = [await openBooks(t, LAB, shared), await openBooks(t, ANNA, shared)]
+  const lab = await openBooks(t, LAB, shared)
+  const anna = await openBooks(t, ANNA, shared)
   const statement = await lab.bills.statement('anna')
   t.deepEqual(await anna.bills.check(statement), {
-    ...{ valid: true, name: 'lab', problems: [], warnings: [] },
+    valid: true,
+    name: 'lab',
+    problems: [],
+    warnings: [],
     totals: [{ currency: 'USD', providedMicro: 30, usedMicro: 100, netMicro: -70 }]
   })
   await anna.bills.mark(statement, true)
@@ -76,7 +80,8 @@ test('the other side sees the opposite total, and refuses what it has paid befor
 
 test('an edited statement fails the check and cannot be marked', async (t) => {
   const shared = [hour(LAB, ANNA, 100)]
-  const [lab, anna] = [await openBooks(t, LAB, shared), await openBooks(t, ANNA, shared)]
+  const lab = await openBooks(t, LAB, shared)
+  const anna = await openBooks(t, ANNA, shared)
   const good = await lab.bills.statement('anna')
   const line = good.receipts[0]!
   const adding = ({ signature, receipt }: KnownReceipt): Statement =>
@@ -106,7 +111,9 @@ test('an edited statement fails the check and cannot be marked', async (t) => {
 })
 
 test('the check compares with own records in both directions', async (t) => {
-  const [both, unknown, laptop] = [hour(LAB, ANNA, 100), hour(LAB, ANNA, 20), hour(LAB, ANNAS_LAPTOP, 3)]
+  const both = hour(LAB, ANNA, 100)
+  const unknown = hour(LAB, ANNA, 20)
+  const laptop = hour(LAB, ANNAS_LAPTOP, 3)
   const statement = await (await openBooks(t, LAB, [both, unknown, laptop])).bills.statement('anna')
   const { bills, receipts, mine } = await openBooks(t, ANNA, [both])
   t.regex((await bills.check(statement)).problems.join(), /not in its records.*swarm own add/)

@@ -48,7 +48,12 @@ class Nodes {
     const lost = {}
     const heard = Promise.withResolvers<SwarmEvent>()
     const promises = new DoubleLeases({
-      ...{ self, network, verify, witness, proofs, connectedMs: 0 },
+      self,
+      network,
+      verify,
+      witness,
+      proofs,
+      connectedMs: 0,
       report: ({ type, ...reported }) => type === 'brokenPromises' && Object.assign(lost, reported),
       stateOf: () => state as unknown as PeerState,
       events: {
@@ -99,7 +104,9 @@ class Nodes {
 test('two requesters of a GPU that was leased twice both get the proof, although they do not know each other', async (t) => {
   const nodes = new Nodes(t)
   const provider = createIdentity()
-  const [one, , other] = [nodes.start(), nodes.start(), nodes.start()]
+  const one = nodes.start()
+  nodes.start()
+  const other = nodes.start()
   one.ended(time(provider, 'aa'.repeat(32), NOW, 60_000))
   other.ended(time(provider, 'bb'.repeat(32), NOW + 50_000, 60_000))
   for (const node of [one, other]) {
@@ -113,7 +120,8 @@ test('two requesters of a GPU that was leased twice both get the proof, although
 })
 
 test('an honest provider and forged messages give no proof', (t) => {
-  const [provider, liar] = [createIdentity(), createIdentity()]
+  const provider = createIdentity()
+  const liar = createIdentity()
   const witness = new Nodes(t).start()
   const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString('base64')
   const forged = { ...time(provider, 'cc'.repeat(32), NOW, 60_000), bytes: undefined } as never

@@ -130,7 +130,8 @@ export const MAX_COST: Kind<string | number, number> = cost('credits', 1)
 
 /** `90s`, `10m`, `2h` or `1d`. The value is in milliseconds. */
 export function time(least?: string, most = '365d'): Kind<string, number> {
-  const [leastMs, mostMs] = [parseDuration(least ?? '1ms'), parseDuration(most)]
+  const leastMs = parseDuration(least ?? '1ms')
+  const mostMs = parseDuration(most)
   const accepted = `a number with a unit, like 90s, 10m, 2h or 1d, ${least === undefined ? 'up' : `from ${least}`} to ${most}`
   const value = { ...WHOLE, least: 1, ...(least === undefined ? {} : { most: mostMs }) }
   const read = (written: string): number | undefined => within(parseDuration(written), leastMs, mostMs)

@@ -4,7 +4,10 @@ import { knownProviders } from './known-providers.ts'
 
 const HOUR_MS = 3_600_000
 const receipt = (provider: string, job: string, cause: EndCause, role: 'requester' | 'provider' = 'requester') => ({
-  ...{ role, provider, job, cause },
+  role,
+  provider,
+  job,
+  cause,
   unitMs: HOUR_MS
 })
 

@@ -38,8 +38,18 @@ test('what has run here is kept with what it took, and listed by the time of its
     ['j-5', 'j-6', 'j-7']
   )
   t.deepEqual(some[0], {
-    ...{ job: 'j-5', attempt: 1, name: 'train', requester: 'anna', cause: 'succeeded' },
-    ...{ startedAt: 4000, endedAt: 5000, ranMs: 600, gpus: ['rtx4090'], amountMicro: 5, cpuMs: 5, sentBytes: 9 }
+    job: 'j-5',
+    attempt: 1,
+    name: 'train',
+    requester: 'anna',
+    cause: 'succeeded',
+    startedAt: 4000,
+    endedAt: 5000,
+    ranMs: 600,
+    gpus: ['rtx4090'],
+    amountMicro: 5,
+    cpuMs: 5,
+    sentBytes: 9
   })
   t.is((await hosted.list(0, 3_000_000)).length, 2000)
 })

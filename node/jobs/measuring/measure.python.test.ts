@@ -74,7 +74,10 @@ withNumpy(
     const gpus = { models: ['h100'], minMemoryGb: 0, maxMemoryGb: 0, count: 1 }
     const withGpu = { ...NO_REQUIREMENTS, gpus }
     const options = {
-      ...{ file, limitMs: 300_000, now: () => 1_000, emit: (event: SwarmEvent) => void emitted.push(event) },
+      file,
+      limitMs: 300_000,
+      now: () => 1_000,
+      emit: (event: SwarmEvent) => void emitted.push(event),
       connect: async () => {
         connections += 1
         return provider(t, 1)
@@ -93,7 +96,8 @@ withNumpy(
     t.true(['slow', 'busy'].includes(known.of('p1')?.verdict ?? ''), 'a processor is no H100')
     t.deepEqual(known.benchmarks, { p1: 'failed' })
 
-    const [units, { signal }] = [[{ unit: 'GPU-1', model: 'unlisted' } as UnitOffer], new AbortController()]
+    const units = [{ unit: 'GPU-1', model: 'unlisted' } as UnitOffer]
+    const { signal } = new AbortController()
     await Promise.all([known.beforePayment('p2', units, signal), known.beforePayment('p2', units, signal)])
     t.is(connections, 2, 'two jobs share one benchmark')
     t.like(new MeasuredProviders(options).benchmarks, { p2: { count: 1 } })

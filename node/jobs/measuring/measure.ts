@@ -47,7 +47,8 @@ export async function measure(connection: Duplex, now: () => number = () => perf
       digests = await next()
       teraflops.push((2 * size ** 3 * rounds) / ((now() - start) * 1e9))
     }
-    const [round, row] = [randomInt(rounds), randomInt(size)]
+    const round = randomInt(rounds)
+    const row = randomInt(size)
     connection.write(`${JSON.stringify({ row: { round, row } })}\n`)
     const answers = await next()
     const right = matrixOf(asked.seed, size)

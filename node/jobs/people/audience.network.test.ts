@@ -99,7 +99,8 @@ test('what members show to a relay admits them without the name or command, and 
       return { ...work, handle }
     }
   })
-  const [a, b] = [(await network.start('a', 'provider')).peer, (await network.start('b', 'provider')).peer]
+  const a = (await network.start('a', 'provider')).peer
+  const b = (await network.start('b', 'provider')).peer
   const me = await network.start('me', 'requester')
   const run = async (only: string, waitMs = 60_000) => {
     const more = { only, waitMs, name: 'canary', command: ['python', 'canary.py'] }

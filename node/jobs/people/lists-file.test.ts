@@ -8,7 +8,8 @@ import { readLists, saveLists } from './lists-file.ts'
 test('a file that lacks its lists is refused until a start restores its good copy', (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-lists-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
-  const [file, copy] = [join(dir, 'people.json'), join(dir, 'last-good', 'people.json')]
+  const file = join(dir, 'people.json')
+  const copy = join(dir, 'last-good', 'people.json')
   const lists = { friends: [], bans: ['x'], invitations: [] }
   saveLists(file, lists)
   for (const text of ['{}', '[]', '{"friends": []}', Buffer.from('\ufeff{}', 'utf16le')]) {

@@ -100,7 +100,8 @@ export const listenOf = (node: SwarmNode): string => withoutPeer(node.provider.v
 
 /** A program that runs until the test ends it. */
 export function gate() {
-  const [started, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
+  const started = Promise.withResolvers<void>()
+  const ended = Promise.withResolvers<number>()
   const program = async (): Promise<number> => {
     started.resolve()
     return await ended.promise

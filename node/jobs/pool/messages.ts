@@ -20,20 +20,43 @@ const Flag = z.boolean().exactOptional()
 const OfferSchema = z.object({
   units: z.array(
     z.object({
-      ...{ unit: Word, model: Word, vramMib: Count, memoryGb: z.number().min(0), claimed: z.boolean() },
-      ...{ cpus: z.number().min(0), memoryMib: Count, compute: Word.exactOptional() }
+      unit: Word,
+      model: Word,
+      vramMib: Count,
+      memoryGb: z.number().min(0),
+      claimed: z.boolean(),
+      cpus: z.number().min(0),
+      memoryMib: Count,
+      compute: Word.exactOptional()
     })
   ),
   versions: z.object({
-    ...{ swarm: Word, ray: Word, python: Word, arch: Word },
-    ...{ driver: Word.exactOptional(), cuda: Word.exactOptional(), libc: Word.exactOptional() },
-    ...{ sandbox: Word.exactOptional(), lacks: Word.exactOptional(), dataFiles: Word.exactOptional() },
-    ...{ pythons: Words.exactOptional(), features: Words.exactOptional() },
-    ...{ indexes: Flag, mixedArch: Flag, hub: Flag, images: Flag, forgets: Flag, relayCommit: Flag }
+    swarm: Word,
+    ray: Word,
+    python: Word,
+    arch: Word,
+    driver: Word.exactOptional(),
+    cuda: Word.exactOptional(),
+    libc: Word.exactOptional(),
+    sandbox: Word.exactOptional(),
+    lacks: Word.exactOptional(),
+    dataFiles: Word.exactOptional(),
+    pythons: Words.exactOptional(),
+    features: Words.exactOptional(),
+    indexes: Flag,
+    mixedArch: Flag,
+    hub: Flag,
+    images: Flag,
+    forgets: Flag,
+    relayCommit: Flag
   }),
   isolation: z.object({
-    ...{ sandbox: z.enum(LEVEL_NAMES), network: z.enum(['wireguard', 'streams']) },
-    ...{ hasOwnUser: z.boolean(), hidesFiles: z.boolean(), hasOwnNetwork: z.boolean(), limitsMemory: z.boolean() }
+    sandbox: z.enum(LEVEL_NAMES),
+    network: z.enum(['wireguard', 'streams']),
+    hasOwnUser: z.boolean(),
+    hidesFiles: z.boolean(),
+    hasOwnNetwork: z.boolean(),
+    limitsMemory: z.boolean()
   }),
   together: z.array(Word).exactOptional(),
   withoutNccl: z.array(Word).exactOptional(),

@@ -20,7 +20,12 @@ export function expectedOffer(config: Config, file: PoolFile, version: string): 
   // Only root can change a job's uid. Providers with the full sandbox are root even if their pool is not.
   isolation.hasOwnUser &&= IS_ROOT || sandbox === 'full'
   const host: Host = {
-    ...{ privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [], isolation },
+    privileged: undefined,
+    environment: undefined,
+    resources: undefined,
+    missing: [],
+    swept: [],
+    isolation,
     ...given({ libc: ownLibc() })
   }
   const { versions, egress = '', maxSlots = 1 } = hostSettings(config, host, version)

@@ -182,7 +182,8 @@ export class PoolNode implements PoolRole {
 
   /** Follows one provider at a time, so that unequal ones do not change the advert with each report. */
   #learn(offer: Offer, peer: PeerId): void {
-    const [before, mono] = [this.#reported, this.#parts.clock.monoMs()]
+    const before = this.#reported
+    const mono = this.#parts.clock.monoMs()
     if (before !== undefined && before.peer !== peer && mono - before.mono < SILENT_MS) return
     this.#reported = { offer, peer, mono }
     if (!isDeepStrictEqual(offer, before?.offer)) this.#node?.provider.refreshPeople()

@@ -15,8 +15,13 @@ function household(t: ExecutionContext) {
   const options = { file: join(dir, 'guests.json'), self: self?.peer ?? '', network: 'swarm', now: () => nowAt }
   const open = () => new Guests({ ...options, isFriend: (owner) => owner === olga?.peer || owner === other?.peer })
   const grant: Grant = {
-    ...{ id: project?.peer ?? '', owner: olga?.peer ?? '', name: 'ci', network: 'swarm' },
-    ...{ machines: [self?.peer ?? ''], unitMs: 1000, endsAt: 10 * GUEST_MS }
+    id: project?.peer ?? '',
+    owner: olga?.peer ?? '',
+    name: 'ci',
+    network: 'swarm',
+    machines: [self?.peer ?? ''],
+    unitMs: 1000,
+    endsAt: 10 * GUEST_MS
   }
   return { open, grant, wait: (ms: number) => void (nowAt += ms) }
 }

@@ -126,7 +126,10 @@ export class ProjectNode {
     const granted = signGrant({ id, owner: p2p.self, name, network, machines: peers, unitMs, endsAt }, sign)
     own.add({ id, name, unitMs, endsAt, machines, createdAt: clock.wallMs() })
     return writeProjectKey({
-      ...{ seed: Buffer.from(seed).toString('base64url'), ...granted, network, machines: entrances },
+      seed: Buffer.from(seed).toString('base64url'),
+      ...granted,
+      network,
+      machines: entrances,
       ...(secret === undefined ? {} : { secret: Buffer.from(secret).toString('base64url') })
     })
   }

@@ -10,7 +10,8 @@ import { signedReceipt } from './_receipt.ts'
 import { type KnownReceipt, Receipts } from './receipts.ts'
 import { RECEIPTS_PER_SLICE, timeKey } from './times.ts'
 
-const [PROVIDER, REQUESTER] = [createIdentity(), createIdentity()]
+const PROVIDER = createIdentity()
+const REQUESTER = createIdentity()
 const SIGNATURES = 2
 const verify = createVerify()
 

@@ -47,7 +47,9 @@ function partsOf({ log, paths, usage }: LeaseWork): LocalLease {
     throw new Error('a double has nothing to connect to')
   }
   return {
-    ...{ program: { log }, paths, usage: { feed: usage } },
+    program: { log },
+    paths,
+    usage: { feed: usage },
     environment: {
       get lock() {
         return none()

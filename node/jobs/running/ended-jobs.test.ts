@@ -36,7 +36,9 @@ async function setUp(t: ExecutionContext, job: Job) {
   const config = { historyDays: 10, historyLogsMib: 1 }
   const endedJobs = new EndedJobs({
     costLedger: { settle: async () => {} },
-    ...{ history, files, config },
+    history,
+    files,
+    config,
     receipts: { collect: async (_, job = 'all') => void collected.push(job) },
     clock: { monoMs: () => 0, wallMs: () => time.wallMs }
   })

@@ -43,9 +43,11 @@ export async function handover(
   const { clock, bulk, storages, saved, p2p, events } = parts
   const start = clock.monoMs()
   const uncopiedCheckpoints = await watchCheckpoints(parts)
-  let [bytes, lastMono] = [0, start]
+  let bytes = 0
+  let lastMono = start
   for (;;) {
-    const [now, deadline] = [clock.monoMs(), deadlineMono()]
+    const now = clock.monoMs()
+    const deadline = deadlineMono()
     const left = [...unfetchedResults(parts, deadline === undefined ? MAX_MS : Infinity), ...uncopiedCheckpoints()]
     if (left.length === 0) return
     const sent = bulk.sentBytes + storages.sentBytes + saved.sentBytes

@@ -17,7 +17,9 @@ async function hear(message: Signed<Message>, receipts: Array<Partial<ReceiptVie
   const { promise, resolve } = Promise.withResolvers<{ answer?: Message; all?: Message[]; passed?: Signed<Message> }>()
   const all: Message[] = []
   const late = new LateMessages({
-    ...{ network, verify: () => true, stateOf: () => state },
+    network,
+    verify: () => true,
+    stateOf: () => state,
     history: { has: async (job) => job === JOB },
     receipts: {
       list: async function* () {
@@ -64,7 +66,11 @@ test('after a change of its payout address, it gets the vouchers of both channel
   const newer = {
     channel: { ...channelTo('p1'), receiver: '0xnew' },
     voucher: { totalMicro: 7, signature: 'mine' },
-    ...{ currency: 'USD', signedMicro: 7, owedMicro: 7, balanceMicro: 9, isWithdrawing: false }
+    currency: 'USD',
+    signedMicro: 7,
+    owedMicro: 7,
+    balanceMicro: 9,
+    isWithdrawing: false
   }
   const requester = payer.stateMachine.apply(payer.state, { type: 'requester/accounted', channels: { newer } })
   const message = signed('p1', leaseEnd(payer, 'p1', {}, payer.price))

@@ -30,7 +30,8 @@ test('a new probe of the machine changes the offer only if a GPU became busy or 
 })
 
 test('a drain waits for the jobs that run, its deadline ends them, and offering again cancels it', async (t) => {
-  const [begun, ends] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
+  const begun = Promise.withResolvers<void>()
+  const ends = Promise.withResolvers<number>()
   const program = async (): Promise<number> => {
     begun.resolve()
     return await ends.promise
@@ -91,7 +92,8 @@ const WITHOUT_RULES = {
 test('a working directory is packed up to the configured size', async (t) => {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-submit-'))
   t.teardown(async () => await rm(dir, { recursive: true }))
-  const [work, blobs] = [await mkdtemp(join(dir, 'work-')), await mkdtemp(join(dir, 'blobs-'))]
+  const work = await mkdtemp(join(dir, 'work-'))
+  const blobs = await mkdtemp(join(dir, 'blobs-'))
   await writeFile(join(work, 'large.bin'), randomBytes(3 * 2 ** 20))
   const submission = await new TestNetwork(dir, { program: async () => 0 }, {}).submission()
   const ownSets = { resolve: async () => [] }
@@ -112,7 +114,8 @@ test('a working directory is packed up to the configured size', async (t) => {
 test('a data set inside the working directory is not packed with it', async (t) => {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-submit-'))
   t.teardown(async () => await rm(dir, { recursive: true }))
-  const [work, into] = [await mkdtemp(join(dir, 'work-')), await mkdtemp(join(dir, 'blobs-'))]
+  const work = await mkdtemp(join(dir, 'work-'))
+  const into = await mkdtemp(join(dir, 'blobs-'))
   await mkdir(join(work, 'corpus'))
   for (const name of ['train.py', 'corpus/a.bin', 'corpus/b.bin']) await writeFile(join(work, name), name)
   const submission = await new TestNetwork(dir, { program: async () => 0 }, {}).submission()
@@ -132,7 +135,8 @@ test('a data set inside the working directory is not packed with it', async (t) 
 test('earlier results inside the working directory are not packed with it', async (t) => {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-submit-'))
   t.teardown(async () => await rm(dir, { recursive: true, force: true }))
-  const [work, into] = [await mkdtemp(join(dir, 'work-')), await mkdtemp(join(dir, 'blobs-'))]
+  const work = await mkdtemp(join(dir, 'work-'))
+  const into = await mkdtemp(join(dir, 'blobs-'))
   await mkdir(join(work, 'out'))
   for (const name of ['train.py', 'out/model.bin']) await writeFile(join(work, name), name)
   const submission = await new TestNetwork(dir, { program: async () => 0 }, {}).submission()

@@ -69,7 +69,8 @@ export class ReachWatch {
     const reach = this.#options.p2p.reach()
     const connectedPeers = this.#options.p2p.peers().filter(({ connected }) => connected).length
     const facts = {
-      ...{ ...reach, connectedPeers },
+      ...reach,
+      connectedPeers,
       ...given({ forwardedPort: this.#forwarded()?.port, publicDht: this.#options.publicDht?.view() })
     }
     return { ...reach, ...describeReach(facts), ...given({ router: this.#router() }) }

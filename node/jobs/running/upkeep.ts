@@ -18,7 +18,8 @@ export async function startUpkeep(
     targets: config.notify,
     targetsOf: async (job) => await files.takeNotify(job),
     describe(id) {
-      const [job, record] = [interpreter.state.requester.jobs[id], files.get(id)]
+      const job = interpreter.state.requester.jobs[id]
+      const record = files.get(id)
       const isComplete = job === undefined || isWhole(jobView(interpreter.state, job, record), record)
       return { name: job?.spec.name ?? '', output: record?.output ?? '', isComplete }
     },

@@ -87,7 +87,10 @@ export class UsageFollower {
     before?.stop.abort()
     const members = this.#options.stateOf().requester.jobs[job]?.gangs[attempt]?.members ?? []
     const followed: Attempt = {
-      ...{ attempt, reported: new Map(), reasons: new Set(), stop: new AbortController() },
+      attempt,
+      reported: new Map(),
+      reasons: new Set(),
+      stop: new AbortController(),
       ended: Promise.resolve()
     }
     this.#attempts.set(job, followed)

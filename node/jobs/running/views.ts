@@ -275,7 +275,11 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
   }))
   const { seen, matched, asked, answered, bids } = funnel
   return {
-    ...{ seen, matched, asked, answered, bids },
+    seen,
+    matched,
+    asked,
+    answered,
+    bids,
     ...given({ pools: funnel.pools, shortfall: job.funnel.shortfall }),
     refusals: [
       ...[...refused.filter(({ count }) => count > 0), ...(funnel.unfit ?? [])].map((row) =>

@@ -29,7 +29,11 @@ const Count = z.uint32()
 /** A nonce for a TPM quote. */
 const Challenge = z.string().max(128).optional()
 const PoolViewSchema = z.object({
-  ...{ max: Count, starting: Count, idle: Count, busy: Count, stopping: Count },
+  max: Count,
+  starting: Count,
+  idle: Count,
+  busy: Count,
+  stopping: Count,
   providers: z.array(z.string().max(128)),
   pending: z.string().exactOptional(),
   problem: z.string().exactOptional(),

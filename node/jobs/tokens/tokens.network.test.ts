@@ -22,7 +22,10 @@ async function setUp(t: ExecutionContext, { checkInMs = HOUR_MS, isPrivate = fal
   const clock = { ...systemClock, wallMs: () => Date.now() + time.aheadMs }
   const owner = await network.start('owner', 'requester', { clock }, FRIENDS)
   return {
-    ...{ network, owner, dir, time },
+    network,
+    owner,
+    dir,
+    time,
     create: (mine = false) =>
       readToken(owner.tokens.create({ mine, expiresAt: Date.now() + HOUR_MS }).token) as Membership,
     async machine(name: string, membership?: Membership) {
@@ -53,7 +56,8 @@ test('a token keeps DNS and WebSocket addresses, and no mistyped one is read', (
 test("machines serve the owner and her friends, and get none of the owner's rights", async (t) => {
   const { network, owner, create, machine, soon, dir, stop } = await setUp(t)
   const token = create(true)
-  const [own, rented] = [await machine('own', token), await machine('rented', create())]
+  const own = await machine('own', token)
+  const rented = await machine('rented', create())
   t.deepEqual(listed(owner), ['own', 'rented'])
   t.deepEqual(owner.people.contacts.mine, [owner.peer, own.peer])
   t.is(owner.people.relationOf(rented.peer), 'friend')
@@ -83,7 +87,8 @@ test("machines serve the owner and her friends, and get none of the owner's righ
 
 test('a revoked machine gets no job as a stranger, until it has a new token or invitation', async (t) => {
   const { network, owner, create, machine, stop, dir } = await setUp(t)
-  const [token, next] = [create(), create()]
+  const token = create()
+  const next = create()
   const peers = [(await machine('absent', token)).peer, (await machine('present', token)).peer]
   await stop('absent')
   await owner.tokens.revoke(token.token)

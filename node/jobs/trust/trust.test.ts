@@ -27,13 +27,22 @@ function paying(t: ExecutionContext) {
     return () => {}
   }
   const measured = new MeasuredProviders({
-    ...{ file: join(dir, 'measured.json'), areStrangers: false, find: async () => [], now, emit },
+    file: join(dir, 'measured.json'),
+    areStrangers: false,
+    find: async () => [],
+    now,
+    emit,
     connect: async () => await Promise.reject(new Error('busy'))
   })
   const open = (): Trust =>
     new Trust({
-      ...{ file, now, measured, measureGpus: true, events: { emit, subscribe } },
-      ...{ stateOf: () => ({ requester: payer.state }), report: (report) => void payer.report(report) }
+      file,
+      now,
+      measured,
+      measureGpus: true,
+      events: { emit, subscribe },
+      stateOf: () => ({ requester: payer.state }),
+      report: (report) => void payer.report(report)
     })
   const trust = open()
   payer.running(['p1']).work(100)

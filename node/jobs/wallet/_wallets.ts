@@ -40,8 +40,13 @@ export class Side {
 
   async #start(): Promise<void> {
     this.wallet = await Wallet.open({
-      ...{ dataDir: this.dataDir, self: this.self, isEphemeral: this.isEphemeral, now: () => this.nowAt },
-      ...{ incoming: () => this.incoming, outgoing: () => this.outgoing, isInUse: () => this.isInUse },
+      dataDir: this.dataDir,
+      self: this.self,
+      isEphemeral: this.isEphemeral,
+      now: () => this.nowAt,
+      incoming: () => this.incoming,
+      outgoing: () => this.outgoing,
+      isInUse: () => this.isInUse,
       report: (report) => void this.#emitter.emit(report.type, report),
       emit: (event) => {
         this.events.push(event)
@@ -87,7 +92,8 @@ export interface Pair {
 export async function openPair(t: ExecutionContext): Promise<Pair> {
   const anvil = await startAnvil()
   t.teardown(anvil.close)
-  const [payer, provider] = [await Side.open(t), await Side.open(t)]
+  const payer = await Side.open(t)
+  const provider = await Side.open(t)
   await payer.wallet.setup({ chain: 'local', rpc: anvil.url })
   await provider.wallet.setup({ chain: 'local', rpc: anvil.url, payout: PAYOUT })
   await anvil.fund(payer.address, 5_000_000)

@@ -71,7 +71,8 @@ async function download(minor: string, name: string, options: StandaloneOptions)
   const { root, condaMirror = 'conda-forge', onProgress, signal } = options
   // The next build of an environment removes such a folder if its process was killed.
   const scratch = join(root, `.building-${process.pid}-${name}`)
-  const [folder, target] = [join(scratch, 'python'), join(root, name)]
+  const folder = join(scratch, 'python')
+  const target = join(root, name)
   try {
     await rm(scratch, { recursive: true, force: true })
     await mkdir(scratch, { recursive: true })
@@ -112,7 +113,8 @@ export async function condaForgeUrl(scratch: string, signal: AbortSignal): Promi
 /** Returns a Python that has rattler. */
 async function installRattler(scratch: string, signal: AbortSignal | undefined): Promise<string> {
   const { executable } = await findPython(undefined, OLDEST_FOR_RATTLER)
-  const [venv, list] = [join(scratch, 'rattler'), join(scratch, 'rattler.txt')]
+  const venv = join(scratch, 'rattler')
+  const list = join(scratch, 'rattler.txt')
   const python = join(venv, 'bin', 'python')
   await writeFile(list, RATTLER)
   await command(executable, ['-I', '-m', 'venv', venv], { signal })

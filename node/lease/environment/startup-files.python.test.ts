@@ -58,7 +58,8 @@ async function setUp(t: ExecutionContext) {
     return (args: string[], env: Record<string, string> = {}): string =>
       execFileSync(join(root, name, 'bin', 'python'), args, { env, encoding: 'utf8' })
   }
-  const [job, local] = [venv('managed', ['base', 'env']), venv('local', ['base', 'env'])]
+  const job = venv('managed', ['base', 'env'])
+  const local = venv('local', ['base', 'env'])
   rmSync(join(root, 'env'), { recursive: true })
   symlinkSync(join(root, 'managed'), join(root, 'env'))
   await addStartupFiles({ path: join(root, 'managed'), pythonMinor, basePrefix }, join(root, 'swarm'))

@@ -59,7 +59,8 @@ export class FaultWatch {
   async #look(): Promise<void> {
     const xids = ((await this.#log?.read()) ?? []).flatMap((line) => parseXid(line) ?? [])
     for (const xid of xids) {
-      const [fault, units = []] = [faultOf(xid), this.#unitsAt.get(xid.pci)]
+      const fault = faultOf(xid)
+      const units = this.#unitsAt.get(xid.pci) ?? []
       if (fault !== undefined && units.length > 0) for (const tell of this.#listeners) tell({ units, ...fault })
     }
   }

@@ -7,8 +7,13 @@ import { replayNvidiaSmi } from './_nvidia-smi.ts'
 import { Gpus, type GpusOptions } from './gpus.ts'
 
 const unit = (id: string) => ({
-  ...{ unit: id, model: 'rtx4090', vramMib: 24_564, memoryGb: 24, claimed: false },
-  ...{ cpus: 1, memoryMib: 1 }
+  unit: id,
+  model: 'rtx4090',
+  vramMib: 24_564,
+  memoryGb: 24,
+  claimed: false,
+  cpus: 1,
+  memoryMib: 1
 })
 
 test.serial(

@@ -68,7 +68,11 @@ export class Gpus {
     const devices = tests !== undefined && resources.gpus.length > 1 ? [...resources.devices] : []
     this.#probed = new Map(devices.filter(([, device]) => isWholeNvidia(device)))
     this.#owner = new OwnerWatch({
-      ...{ clock, withheld: this.withheld, samples: this.#sampler, units: resources.units, leased: jobs.leased },
+      clock,
+      withheld: this.withheld,
+      samples: this.#sampler,
+      units: resources.units,
+      leased: jobs.leased,
       whoRuns: (pid) => whoRuns(jobs.node, pid),
       onMemory: () => this.#onChange()
     })

@@ -42,7 +42,10 @@ function setUp() {
     }
   }
   const watch = new OwnerWatch({
-    ...{ units: [UNIT], samples, withheld, leased: () => leased },
+    units: [UNIT],
+    samples,
+    withheld,
+    leased: () => leased,
     clock: { monoMs: () => monoMs, wallMs: () => monoMs },
     whoRuns: (pid) => (pid === JOB.pid ? 'job' : 'owner'),
     onMemory: () => changes.push('memory')

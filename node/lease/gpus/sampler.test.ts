@@ -32,7 +32,12 @@ GPU 00000000:5E:00.0
 
 `
 const slice = (uuid: string, gpuInstance: number) => ({
-  ...{ parent: 'GPU-bb', uuid, profile: '3g.20gb', vramMib: 19968, gpuInstance, computeInstance: 0 },
+  parent: 'GPU-bb',
+  uuid,
+  profile: '3g.20gb',
+  vramMib: 19968,
+  gpuInstance,
+  computeInstance: 0,
   capabilityPaths: []
 })
 const GPUS = [

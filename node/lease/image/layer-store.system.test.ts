@@ -109,7 +109,8 @@ real(`${NEEDS} a broken layer is refused, and so is one that unpacks to a thousa
 real(`${NEEDS} layers that no job uses make room for others, the least recently used first`, async (t) => {
   const layer = (name: string) => [{ path: name, content: Buffer.alloc(4e6) }]
   const { store, dir } = await newStore(10e6)
-  const [one, two] = [await add(store, layer('one'), { holder: 'a' }), await add(store, layer('two'), { holder: 'b' })]
+  const one = await add(store, layer('one'), { holder: 'a' })
+  const two = await add(store, layer('two'), { holder: 'b' })
   await store.save('d'.repeat(64), { layers: [one, two].map((folder) => folder.split('/').at(-1)!), config: '{}' })
   t.is((await store.find('d'.repeat(64), 'c'))?.layers.length, 2)
   await t.throwsAsync(add(store, layer('three')), { code: 'ERR_IMAGE_FULL' })

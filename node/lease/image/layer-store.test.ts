@@ -6,7 +6,8 @@ import { LayerStore } from './layer-store.ts'
 
 test('after a restart, an image is found only if it is known to be public or the requester supplied it', async (t) => {
   const options = { dir: await scratch(t), maxBytes: Infinity, privileged: undefined }
-  const [before, after] = [new LayerStore(options), new LayerStore(options)]
+  const before = new LayerStore(options)
+  const after = new LayerStore(options)
   const image = { layers: [], config: '{}' }
   await before.open()
   await before.save('public', image)

@@ -56,7 +56,9 @@ export function layOut(image: ImageSettings, layers: readonly string[], job: Ima
   return {
     settings: job.hasFiles ? { ...image, entrypoint, folder: Inside.work } : image,
     kept: Object.fromEntries(own.filter(([path]) => !isCovered(path))),
-    ...{ belowWork, workdir, hidden }
+    belowWork,
+    workdir,
+    hidden
   }
 }
 

@@ -19,7 +19,8 @@ test('root takes over no link that was made in the place of a layer', async (t) 
     },
     destroy: async () => {}
   }
-  const [folder, target] = [join(dir, 'new'), join(dir, 'target')]
+  const folder = join(dir, 'new')
+  const target = join(dir, 'target')
   const { signal } = new AbortController()
   await t.throwsAsync(
     unpackLayer({ name: 'layers/000.tar', file }, { privileged, folder, target, maxBytes: 100, signal }),

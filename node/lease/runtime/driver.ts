@@ -198,7 +198,8 @@ function withPythonPath(
   base: Record<string, string>,
   root: string
 ): Record<string, string> {
-  const [{ PYTHONPATH: own }, { PYTHONPATH: ours }] = [env, base]
+  const { PYTHONPATH: own } = env
+  const { PYTHONPATH: ours } = base
   if (own === undefined || ours === undefined) return env
   return { ...env, PYTHONPATH: [...own.split(':').map((path) => placed(path, root)), ours].join(':') }
 }

@@ -147,7 +147,8 @@ test('a host remembers whether Ray started the last time; a job without Ray and 
     await ray.stop()
     return host.lastStartWorked
   }
-  const [up, died] = ['Ray runtime started.\n', 'swarm-launcher {"event": "died", "process": "raylet"}\n']
+  const up = 'Ray runtime started.\n'
+  const died = 'swarm-launcher {"event": "died", "process": "raylet"}\n'
   t.false(host.lastStartWorked)
   t.false(await afterStart(up, true))
   t.true(await afterStart(up))

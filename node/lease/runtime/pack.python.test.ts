@@ -37,7 +37,8 @@ os.chdir(out)
     maxBuffer: 1e9,
     env: { LANG: 'C.UTF-8' }
   })
-  const [archive, dest] = [join(base, 'archive'), join(base, 'dest')]
+  const archive = join(base, 'archive')
+  const dest = join(base, 'dest')
   writeFileSync(archive, zstdCompressSync(tar))
   const { leftOut } = await unpackArchive(archive, dest, { unsafe: 'leaveOut', keepsModes: true })
   t.deepEqual(leftOut, [])

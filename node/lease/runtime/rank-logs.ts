@@ -125,7 +125,8 @@ export class RankLogs {
     const { signal } = this.#stop
     let offset = 0
     for (let tries = 0; !signal.aborted && this.#options.lost?.has(peer) !== true; tries++) {
-      const [isLastTry, before] = [this.#draining.signal.aborted, offset]
+      const isLastTry = this.#draining.signal.aborted
+      const before = offset
       try {
         for await (const piece of client.followLog(peer, job, attempt, offset, signal)) {
           offset += piece.length

@@ -9,7 +9,8 @@ import { copyStderr } from './stderr-copy.ts'
 test('a line of stderr that is written in parts stays whole in the log, and a last one needs no line break', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-stderr-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
-  const [stderr, log] = [join(folder, 'stderr'), join(folder, 'log')]
+  const stderr = join(folder, 'stderr')
+  const log = join(folder, 'log')
   const logged = (): string => withoutMarks(readFileSync(log, 'utf8'))
   writeFileSync(log, '')
   writeFileSync(stderr, 'first\nwarning')

@@ -39,7 +39,8 @@ cat /layer/share/table.txt`
 for (const kind of ['an overlay', 'links'])
   real(`${NEEDS} in a venv of ${kind}, a layer, pip and uv replace packages for the job alone`, async (t) => {
     const managed = environment!
-    const [site, layer] = [sitePackages(managed), sandboxes.newFolder()]
+    const site = sitePackages(managed)
+    const layer = sandboxes.newFolder()
     const record = [
       'idna/__init__.py',
       'idna-3.0.dist-info/METADATA',

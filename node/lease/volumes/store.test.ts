@@ -63,7 +63,8 @@ test('[Linux] the least recently used volume goes, but not for a stranger or one
 })
 
 test('[Linux] volumes give way to a full disk, and expire', async (t) => {
-  let [spare, now] = [0, 0]
+  let spare = 0
+  let now = 0
   const { store, run, names } = await open(t, { spareBytes: async () => spare, now: () => ++now })
   await run('j1', 'a')
   await run('j2', 'b')

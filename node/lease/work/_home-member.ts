@@ -53,7 +53,8 @@ const methods = {
     const sides = [await openSocket(), await openSocket()]
     sides.forEach(({ port }, index) => {
       port.listen((bytes, from) => {
-        const [own, other] = [sides[index], sides[1 - index]]
+        const own = sides[index]
+        const other = sides[1 - index]
         if (own !== undefined) own.member = from
         if (other?.member !== undefined) other.port.send(Buffer.from(bytes), other.member)
       })

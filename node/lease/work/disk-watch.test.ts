@@ -137,14 +137,14 @@ test('a lease is ended when it fills another disk than that of the data director
   const alive = setInterval(() => {}, 1000)
   t.teardown(() => clearInterval(alive))
   const { look } = await watchDisks({
-    ...{
-      dir: 'data',
-      otherDisks: ['scratch'],
-      logDir: '',
-      name: '0123456789',
-      privileged: { diskUsageMib: async () => 0 }
-    },
-    ...{ checkMs: 2, watches: { clearingUntil: 0 }, ownersFreeMib: 30_000 },
+    dir: 'data',
+    otherDisks: ['scratch'],
+    logDir: '',
+    name: '0123456789',
+    privileged: { diskUsageMib: async () => 0 },
+    checkMs: 2,
+    watches: { clearingUntil: 0 },
+    ownersFreeMib: 30_000,
     signal: new AbortController().signal,
     onFull: full.resolve,
     spaceOf: async (dir) => ({ freeMib: freeMib[dir]!, totalMib: 100_000, freeFiles: 0, totalFiles: 0 })

@@ -24,7 +24,8 @@ test('a lease that is stopped while its registry stalls ends at once, and so doe
   const registries = new Images({ dir: await scratch(t), registries: [registry.host] })
   t.teardown(() => (registry.close(), registries.close()))
   const { list, holding } = await registries.resolve(registry.push('a', miniImage([layerOf({ a: 'a' })])))
-  const [asked, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const asked = Promise.withResolvers<void>()
+  const closed = Promise.withResolvers<void>()
   registry.trouble = (request, response) => {
     if (request.url?.startsWith('/store/') !== true) return false
     response.on('close', closed.resolve).flushHeaders()

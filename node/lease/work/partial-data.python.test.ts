@@ -57,8 +57,17 @@ async function member(t: ExecutionContext, { cache, own, requester = 'anna', isW
   const failed = Promise.withResolvers<Error>()
   const source = () => new LocalSource(requester, async () => own, true)
   const data = new LeaseData({
-    ...{ ...rest, lease: 'j-0123456789abcdef/1', job: 'j-0123456789abcdef', attempt: 1, name: '0123456789' },
-    ...{ folder, requester, sandbox: async () => {}, clock: systemClock, emit() {}, onFailed: failed.resolve },
+    ...rest,
+    lease: 'j-0123456789abcdef/1',
+    job: 'j-0123456789abcdef',
+    attempt: 1,
+    name: '0123456789',
+    folder,
+    requester,
+    sandbox: async () => {},
+    clock: systemClock,
+    emit() {},
+    onFailed: failed.resolve,
     privileged: { level: 'userns', connect: async () => await Promise.reject(new Error('nobody is there')) },
     bulk: { cache, dataSource: source, keptSource: source }
   })
@@ -81,7 +90,9 @@ async function member(t: ExecutionContext, { cache, own, requester = 'anna', isW
   const get = async (start: number, end: number, file = FILE): Promise<Response> =>
     await fetch(`${url}/model/${file}`, { headers: { range: `bytes=${start}-${end - 1}` } })
   return {
-    ...{ data, get, failed: failed.promise },
+    data,
+    get,
+    failed: failed.promise,
     async check(start: number, end: number, file = FILE): Promise<void> {
       t.true(WEIGHTS.subarray(start, end).equals(await (await get(start, end, file)).bytes()))
     },
@@ -165,7 +176,8 @@ test('a hub that fails once is asked again, and one that ignores ranges gives th
 })
 
 test('the requester passes on what the hub refuses to a provider, and the lease fails if it cannot', async (t) => {
-  const [model, refusing] = [await hubModel(t), await hubModel(t)]
+  const model = await hubModel(t)
+  const refusing = await hubModel(t)
   refusing.hub.models.clear()
   const { get, failed } = await member(t, refusing)
   t.is((await get(0, 8)).status, 502)

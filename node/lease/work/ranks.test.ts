@@ -38,7 +38,8 @@ async function logs(t: ExecutionContext, follow: (offset: number) => AsyncIterab
   const dir = await mkdtemp(join(tmpdir(), 'swarm-ranks-'))
   // A step that was under way when the test ended may still write there: then it is tried again.
   t.teardown(() => rm(dir, { recursive: true, force: true, maxRetries: 20 }))
-  const [ownFile, file] = [join(dir, 'rank.log'), join(dir, 'program.log')]
+  const ownFile = join(dir, 'rank.log')
+  const file = join(dir, 'program.log')
   await Promise.all([writeFile(ownFile, ''), writeFile(file, '')])
   const own = new LiveLog(ownFile)
   const reported: Array<[string, string[]]> = []

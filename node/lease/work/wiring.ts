@@ -59,7 +59,16 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const reports = new LeaseReports({ ...options, signal: signals.signal, holdEndMs: HOLD_END_MS })
   const { emit, timeStep } = reports
   const context = {
-    ...{ ...options, ...signals, lease, epoch, job, attempt, requester, emit, timeStep, folder: join(dir, name) },
+    ...options,
+    ...signals,
+    lease,
+    epoch,
+    job,
+    attempt,
+    requester,
+    emit,
+    timeStep,
+    folder: join(dir, name),
     root: rootOf(options),
     onPreparing: (line: string) => reports.send({ type: 'preparing', line })
   }
@@ -103,7 +112,11 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     openShell: async () => await attachments.open('shell', signals.ended)
   })
   const program = new LeaseProgram({
-    ...{ ...context, image, files, network, mpi },
+    ...context,
+    image,
+    files,
+    network,
+    mpi,
     onExit: async () => await volumes.reportEvicted(),
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
@@ -172,7 +185,17 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     volumes,
     project,
     check,
-    ...{ reports, files, network, paths, program, image, jobApi, saving, data, python, preparation },
+    reports,
+    files,
+    network,
+    paths,
+    program,
+    image,
+    jobApi,
+    saving,
+    data,
+    python,
+    preparation,
     ray: new LeaseRay({
       ...context,
       network,
@@ -199,7 +222,9 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       onNote: (line) => files.notes.push(line)
     }),
     results: new LeaseResults({
-      ...{ ...context, files, reports },
+      ...context,
+      files,
+      reports,
       workdir: () => image.workdir,
       maxOutputBytes: () => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
     }),

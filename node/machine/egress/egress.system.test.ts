@@ -232,7 +232,8 @@ it(`${NEEDS} the host’s own public address can be blocked for a running job, w
 })
 
 it(`${NEEDS} a job cannot fill the host’s connection tracking, even if the kernel cannot count open connections`, async (t) => {
-  const [counted, other] = [await network(true), await network(true)]
+  const counted = await network(true)
+  const other = await network(true)
   t.true(counted.link?.canCount)
   const before = await tracked()
   await runIn(counted.names.namespacePath, ['python3', '-c', FLOOD, PUBLIC])

@@ -24,7 +24,8 @@ type Read = (file: string) => string
 
 /** @param read returns '' for a file that cannot be read */
 export function readAllocation(read: Read = readText, machineBytes: number = totalmem()): Allocation {
-  const [mounts, own] = [read('/proc/self/mountinfo'), read('/proc/self/cgroup')]
+  const mounts = read('/proc/self/mountinfo')
+  const own = read('/proc/self/cgroup')
   // "No limit" is `max`, -1 or a missing file.
   const lowest = (controller: string, limits: (file: Read) => Array<string | number | undefined>): number =>
     Math.min(

@@ -84,7 +84,8 @@ export function parseAmdStatic(text: string): AmdRow[] | undefined {
   const list = Array.isArray(data) ? data : field(data, 'gpu_data')
   if (!Array.isArray(list)) return undefined
   return list.flatMap((entry: unknown) => {
-    const [asic, vram] = [field(entry, 'asic'), field(entry, 'vram')]
+    const asic = field(entry, 'asic')
+    const vram = field(entry, 'vram')
     const name = textOf(field(asic, 'market_name'))
     if (gpuClass(name) === '') return []
     return [

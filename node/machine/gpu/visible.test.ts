@@ -7,7 +7,9 @@ import type { NvidiaGpu } from './nvidia-rows.ts'
 import { makeUnits } from './units.ts'
 import { assignedGpus, visibleGpus } from './visible.ts'
 
-const [A, B, C] = ['GPU-aa11', 'GPU-ab22', 'GPU-cc33'] as const
+const A = 'GPU-aa11'
+const B = 'GPU-ab22'
+const C = 'GPU-cc33'
 
 function machine(...gpus: Array<string | Partial<NvidiaGpu>>): { gpus: NvidiaGpu[]; amdGpus: AmdGpu[] } {
   const usual = { name: 'NVIDIA A100', vramMib: 40_960, computeCapability: '8.0', migEnabled: false, mig: [] }

@@ -115,7 +115,8 @@ real(`${NEEDS} a network that its job never used goes to the next job, without t
   t.is(shown.split('\t')[0], '(none)', 'no key')
   t.not(shown.split('\t')[2], String(port))
 
-  const [a, b] = [await pairMember(privileged, 1), await pairMember(privileged, 2)]
+  const a = await pairMember(privileged, 1)
+  const b = await pairMember(privileged, 2)
   t.true((await all()).includes(`namespace ${namespace}`), 'the next job has the network')
   await privileged.setPeers(a.name, [b.peer])
   await privileged.setPeers(b.name, [{ ...a.peer, endpoint: { address: '127.0.0.1', port: a.port } }])
@@ -140,7 +141,8 @@ real(
     t.regex(ready, new RegExp(`^namespace swarm-${owner}-w[0-9a-f]{9}$`))
     t.deepEqual(await leftovers({ owner, stateDir: state.path }), [], 'the network belongs to no job')
 
-    const [a, b] = [await pairMember(privileged, 1), await pairMember(privileged, 2)]
+    const a = await pairMember(privileged, 1)
+    const b = await pairMember(privileged, 2)
     t.true((await all()).includes(ready), 'the network keeps its name when a job takes it')
     await privileged.setPeers(a.name, [b.peer])
     await privileged.setPeers(b.name, [{ ...a.peer, endpoint: { address: '127.0.0.1', port: a.port } }])
@@ -186,7 +188,8 @@ real(`${NEEDS} a sweep keeps the jobs that it is told to keep, and finds jobs wh
   chmodSync(work.path, 0o755)
   const owner = ownerName('k')
   const member = new Member({ owner, stateDir: state.path })
-  const [kept, lost] = [jobName(), jobName()]
+  const kept = jobName()
+  const lost = jobName()
   await Promise.all([runJob(member, kept, work.path), runJob(member, lost, work.path)])
   const elsewhere = tempFolder()
   const sweeper = createPrivileged({ owner, stateDir: elsewhere.path })
@@ -256,7 +259,9 @@ async function neighbour() {
 }
 
 real(`${NEEDS} destroy does not wait for the host to reap orphans`, async (t) => {
-  const [state, work, name] = [tempFolder(), tempFolder(), jobName()]
+  const state = tempFolder()
+  const work = tempFolder()
+  const name = jobName()
   chmodSync(work.path, 0o755)
   // With PR_SET_CHILD_SUBREAPER, orphans go to a Node process, which never reaps them.
   const adopt = 'import ctypes, os, sys; ctypes.CDLL(None).prctl(36, 1, 0, 0, 0); os.execv(sys.argv[1], sys.argv[1:])'

@@ -15,7 +15,8 @@ const stranger = createIdentity()
 const verify = createVerify()
 
 test('an old message passes only if its signer delivers it, and only about an attempt that the signer takes part in', (t) => {
-  const [known, unknown] = ['j-0123456789abcdef', 'j-fedcba9876543210'] as const
+  const known = 'j-0123456789abcdef'
+  const unknown = 'j-fedcba9876543210'
   const leases = { [`${known}/1`]: { requester: other.peer } }
   const state = { requester: { jobs: {} }, provider: { table: { leases, gangs: {}, copies: {} } } }
   const { interpreter } = interpret(

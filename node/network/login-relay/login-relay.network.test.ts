@@ -38,7 +38,8 @@ test("the relay serves nobody without its password, and nobody the login node's 
 test("a provider follows the relay's restarts, and does not take another user's relay for it", async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-relay-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
-  const [file, port] = [join(dir, 'relay.json'), await echoPort(t)]
+  const file = join(dir, 'relay.json')
+  const port = await echoPort(t)
   const env = { HTTPS_PROXY: 'site.test:3128' }
   const link = new RelayLink(file, env)
   t.regex(await link.advice(), /run on the login node: swarm slurm relay/)

@@ -26,7 +26,11 @@ export function scratch(t: ExecutionContext): string {
 /** The files of a node that begins with version 1. */
 export function filesIn(folder: string, changes: Partial<NetworkFilesOptions> = {}): NetworkFiles {
   return new NetworkFiles({
-    ...{ folder, trusted: version(1), verify: createVerify(), verifyProof: () => false, wallMs: Date.now },
+    folder,
+    trusted: version(1),
+    verify: createVerify(),
+    verifyProof: () => false,
+    wallMs: Date.now,
     onUnwritten: (reason) => {
       throw new Error(reason)
     },

@@ -12,8 +12,15 @@ const first = version(1, { seeds: [{ peer: maintainer(80).peer, address: '127.0.
 
 function open(t: ExecutionContext, changes: Partial<MaintainersOptions>): Maintainers {
   return new Maintainers({
-    ...{ network: 'open', folder: scratch(t), clock: systemClock, verify: createVerify(), verifyProof: () => false },
-    ...{ outside: { closed: undefined }, shipped: () => [first], onUnwritten: t.fail, isWelcome: () => false },
+    network: 'open',
+    folder: scratch(t),
+    clock: systemClock,
+    verify: createVerify(),
+    verifyProof: () => false,
+    outside: { closed: undefined },
+    shipped: () => [first],
+    onUnwritten: t.fail,
+    isWelcome: () => false,
     ...changes
   })
 }

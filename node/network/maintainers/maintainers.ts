@@ -60,7 +60,12 @@ export class Maintainers {
     if (trusted === undefined) return
     const folder = join(options.folder, 'network-files')
     this.#files = new NetworkFiles({
-      ...{ folder, trusted, more, verify, verifyProof, onUnwritten },
+      folder,
+      trusted,
+      more,
+      verify,
+      verifyProof,
+      onUnwritten,
       wallMs: () => clock.wallMs()
     })
   }

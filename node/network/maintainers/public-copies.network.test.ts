@@ -15,7 +15,8 @@ test('a node that has missed versions finds them and their seeds in the public D
     t.teardown(dht.close)
     return { files, copies: createPublicCopies({ dht, files, verify: createVerify(), isPublic: () => true }) }
   }
-  const [stays, wasAway] = [memberWith(), memberWith()]
+  const stays = memberWith()
+  const wasAway = memberWith()
   const seeds = [{ peer: maintainer(80).peer, address: '203.0.113.7:4101' }]
   // In version 2 two of five maintainers are new, and one of them has signed.
   const changed = [...FIVE.slice(0, 3), maintainer(90), maintainer(91)]

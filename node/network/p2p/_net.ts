@@ -110,7 +110,8 @@ const MOST_COUNTED_MS = 1000
 
 /** Waits for a condition, which is checked every 10 ms. Throws with `name` after `withinMs`. */
 export async function until(what: () => boolean | Promise<boolean>, name: string, withinMs = 30_000): Promise<void> {
-  let [leftMs, checkedAt] = [withinMs, performance.now()]
+  let leftMs = withinMs
+  let checkedAt = performance.now()
   while (!(await what())) {
     const now = performance.now()
     leftMs -= Math.min(now - checkedAt, MOST_COUNTED_MS)

@@ -100,7 +100,8 @@ test.serial(
     const victim = await makeNode()
     await victim.p2p.start()
     const bootstrap = victim.p2p.addrs()
-    const [flooder, honest] = [await makeNode({ bootstrap }), await makeNode({ bootstrap })]
+    const flooder = await makeNode({ bootstrap })
+    const honest = await makeNode({ bootstrap })
     await Promise.all([flooder.p2p.start(), honest.p2p.start()])
     t.teardown(() => stopAll([flooder, honest, victim]))
     await until(() => connected(victim.p2p) === 2, 'connected')
@@ -189,7 +190,8 @@ test.serial('a stream carries bytes to its handler', async (t) => {
 })
 
 test.serial('nodes of two networks never connect, even with a known address', async (t) => {
-  const [ours, theirs] = [await makeNode(), await makeNode({ network: `${network}-other` })]
+  const ours = await makeNode()
+  const theirs = await makeNode({ network: `${network}-other` })
   await Promise.all([ours.p2p.start(), theirs.p2p.start()])
   const guest = await makeNode({ network: `${network}-other`, bootstrap: [...ours.p2p.addrs(), ...theirs.p2p.addrs()] })
   await guest.p2p.start()

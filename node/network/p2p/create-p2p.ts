@@ -142,7 +142,11 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const views = createPeerViews(node, wallMs)
   const closest = createClosestFinder(identity.peer, node.services.dht)
   const reach = createReach(node, {
-    ...{ profileName, profile, bans, closest, publicPeers },
+    profileName,
+    profile,
+    bans,
+    closest,
+    publicPeers,
     announced: ownAddresses.promised,
     localNetworks: options.localNetworks,
     listen: listening,
@@ -193,7 +197,10 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const topicPeering = createTopicPeering(node, gossip, adverts.providersUnder)
   const joinerMemory = createJoinerMemory(node, { bans, preferred: memory.providers })
   const joiner = createJoiner(node, {
-    ...{ bootstrap, profile, memory: joinerMemory, mayDial: rules.mayDial },
+    bootstrap,
+    profile,
+    memory: joinerMemory,
+    mayDial: rules.mayDial,
     sources: options.sources,
     onResolved: rules.trust,
     resolveTxt: options.resolveTxt

@@ -13,7 +13,8 @@ const BLOCKS = 256
 async function open(t: ExecutionContext): Promise<[Stream, Stream, () => Promise<void>]> {
   const [near, far] = multiaddrConnectionPair()
   const muxer = yamux({ streamOptions: { maxStreamWindowSize: WINDOW_BYTES, maxWriteBufferLength: 4 << 20 } })()
-  const [sender, receiver] = [muxer.createStreamMuxer(near), muxer.createStreamMuxer(far)]
+  const sender = muxer.createStreamMuxer(near)
+  const receiver = muxer.createStreamMuxer(far)
   t.teardown(() => {
     for (const one of [sender, receiver]) one.abort(new Error('the test is over'))
   })
@@ -28,7 +29,8 @@ test('a reader that stays slow gets everything, because the sender waits for it 
     for (let i = 0; i < BLOCKS; i++) await sendAll(stream, BLOCK)
     await stream.close()
   })()
-  let [got, most] = [0, 0]
+  let got = 0
+  let most = 0
   for await (const chunk of chunks(incoming)) {
     got += chunk.byteLength
     await sleep(20)

@@ -3,7 +3,8 @@ import test from 'ava'
 import { createIdentity } from './identity.ts'
 import { resolveList } from './names.ts'
 
-const [one, two] = [createIdentity().peer, createIdentity().peer]
+const one = createIdentity().peer
+const two = createIdentity().peer
 
 /** A name server with these TXT records. */
 const server = (records: Record<string, string[]>) => async (name: string) => {

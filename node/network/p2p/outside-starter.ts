@@ -71,7 +71,8 @@ function rootOf(file: string): string | undefined {
 /** This process, its parent, and so on. */
 export function* ownAncestors(): Generator<Ancestor> {
   const table = process.platform === 'linux' ? undefined : processesByPs()
-  for (let [pid, count] = [process.pid, 0]; pid > 0 && count < MAX_ANCESTORS; count++) {
+  let pid = process.pid
+  for (let count = 0; pid > 0 && count < MAX_ANCESTORS; count++) {
     const known = table?.get(pid)
     yield { words: known?.words ?? commandLine(pid), folder: folderOf(pid) }
     pid = known?.parent ?? parentOf(pid) ?? 0

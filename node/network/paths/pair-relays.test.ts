@@ -26,7 +26,11 @@ async function joinedWithinAnHour(
   const joined: string[] = []
   let reviews = 0
   const relays = new PairRelays({
-    ...{ self: 'a', own: [], theirs: [], isPublic: false, pair: pair as unknown as Pair },
+    self: 'a',
+    own: [],
+    theirs: [],
+    isPublic: false,
+    pair: pair as unknown as Pair,
     find: () => named(reviews++).map((peer) => ({ peer, address: '127.0.0.1', port: 443, rttUs: 30_000 })),
     join: async ({ peer }) => {
       joined.push(peer)

@@ -10,7 +10,8 @@ const id = randomBytes(8)
 const probe = { id, isPublic: false, own: { address: '203.0.113.9', port: 40000 } }
 
 test('probes keep their values, fit only the key and direction they were made for, and look like no tunnel datagram', (t) => {
-  const [here, there] = [probeKeys(secret, true), probeKeys(secret, false)]
+  const here = probeKeys(secret, true)
+  const there = probeKeys(secret, false)
   const ping = encodePing(here.send, probe, 1472)
   t.is(ping.length, 1472)
   t.is(tagOf(ping), there.receive.tag.toString('latin1'))
@@ -29,7 +30,8 @@ test('probes keep their values, fit only the key and direction they were made fo
 })
 
 test('a list of relays arrives as far as it fits into a datagram, without those that have no address', (t) => {
-  const [here, there] = [probeKeys(secret, true), probeKeys(secret, false)]
+  const here = probeKeys(secret, true)
+  const there = probeKeys(secret, false)
   const relays = Array.from({ length: 20 }, (_, n) => ({
     peer: `12D3KooW${String(n).padStart(44, 'x')}`,
     address: n === 1 ? 'relay.example' : `203.0.113.${n}`,
@@ -45,8 +47,10 @@ test('a list of relays arrives as far as it fits into a datagram, without those 
 })
 
 test('a ping that the receiver refuses gets no answer, and garbage does no harm', async (t) => {
-  const [a, b] = [await openSocket(t), await openSocket(t)]
-  const [here, there] = [new Prober(a.port, true), new Prober(b.port, true)]
+  const a = await openSocket(t)
+  const b = await openSocket(t)
+  const here = new Prober(a.port, true)
+  const there = new Prober(b.port, true)
   let mayAnswer = false
   here.add('b', probeKeys(secret, true), () => undefined)
   const refused = Promise.withResolvers()
@@ -67,7 +71,8 @@ test('a ping that the receiver refuses gets no answer, and garbage does no harm'
 })
 
 test('two members find each other, and each tunnel accepts the other’s address before it is told to use it', async (t) => {
-  const [a, b] = [await makeMember(t, 'a'), await makeMember(t, 'b')]
+  const a = await makeMember(t, 'a')
+  const b = await makeMember(t, 'b')
   a.open(b, secret)
   b.open(a, secret)
   await Promise.all([a.uses(b, b.at), b.uses(a, a.at)])
@@ -82,7 +87,8 @@ test('a tunnel gets the largest MTU that passes, and a smaller one when the path
   let fits = 1500
   const lets = (_: unknown, bytes: number): boolean => bytes + 28 <= fits
   const changed = { resolve: () => {} }
-  const [a, b] = [await makeMember(t, 'a', { lets, onMtu: () => changed.resolve() }), await makeMember(t, 'b')]
+  const a = await makeMember(t, 'a', { lets, onMtu: () => changed.resolve() })
+  const b = await makeMember(t, 'b')
   const mtuIs = async (mtu: number): Promise<void> => {
     while (a.paths.pair('b')?.mtu !== mtu) await new Promise<void>((resolve) => (changed.resolve = resolve))
   }
@@ -96,7 +102,8 @@ test('a tunnel gets the largest MTU that passes, and a smaller one when the path
 })
 
 test('a member whose address nobody knows is found by its own pings', async (t) => {
-  const [a, b] = [await makeMember(t, 'a'), await makeMember(t, 'b')]
+  const a = await makeMember(t, 'a')
+  const b = await makeMember(t, 'b')
   a.open(b, secret, [])
   b.open(a, secret)
   await Promise.all([a.uses(b, b.at), b.uses(a, a.at)])
@@ -178,7 +185,9 @@ test('a member cannot have pings sent to any number of addresses', async (t) => 
 })
 
 test('a member that claims another one’s address does not get its datagrams', async (t) => {
-  const [a, liar, victim] = [await makeMember(t, 'a'), await makeMember(t, 'liar'), await makeMember(t, 'victim')]
+  const a = await makeMember(t, 'a')
+  const liar = await makeMember(t, 'liar')
+  const victim = await makeMember(t, 'victim')
   const other = randomBytes(32)
   a.open(liar, other, [victim.at])
   a.open(victim, secret)
@@ -221,7 +230,8 @@ test('members try a relay that both got to know only while the job ran', async (
     }
     return { promise, relays: { self, own: [], find: () => [near], isHard: false, join } }
   })
-  const [a, b] = [await makeMember(t, 'a', joined[0]), await makeMember(t, 'b', joined[1])]
+  const a = await makeMember(t, 'a', joined[0])
+  const b = await makeMember(t, 'b', joined[1])
   a.open(b, secret)
   b.open(a, secret)
   for (const { promise } of joined) t.like(await promise, { address: near.address, port: near.port })

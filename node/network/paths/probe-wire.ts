@@ -104,7 +104,8 @@ export function probeKeys(presharedKey: Uint8Array, isInitiator: boolean): Probe
         .subarray(0, ID_AT - TAG_AT)
     }
   }
-  const [initiator, responder] = [keyOf('initiator'), keyOf('responder')]
+  const initiator = keyOf('initiator')
+  const responder = keyOf('responder')
   return isInitiator ? { send: initiator, receive: responder } : { send: responder, receive: initiator }
 }
 

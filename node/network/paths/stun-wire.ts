@@ -135,7 +135,8 @@ function ipv6Bytes(address: string): number[] {
   const [head = '', tail] = new URL(`http://[${address.replace(/%.*/, '')}]`).hostname.slice(1, -1).split('::')
   const groups = (text: string): number[] =>
     text === '' ? [] : text.split(':').map((group) => Number.parseInt(group, 16))
-  const [before, after] = [groups(head), groups(tail ?? '')]
+  const before = groups(head)
+  const after = groups(tail ?? '')
   const all = [...before, ...Array.from({ length: 8 - before.length - after.length }, () => 0), ...after]
   return all.flatMap((group) => [group >> 8, group & 255])
 }

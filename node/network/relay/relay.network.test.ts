@@ -18,8 +18,16 @@ import { decodeBind, encodeBind, encodeRequest } from './wire.ts'
 function grantOf(member: TestNode, requester: TestNode): Signed<LeaseGrant> {
   const { versions } = SETTINGS
   const body: LeaseGrant = {
-    ...{ type: 'leaseGrant', job: JOB, attempt: 1, requester: requester.p2p.self, units: [gpu('GPU-0')], epoch: 1 },
-    ...{ holdTtlMs: 15_000, priceMicroPerGpuHour: 1, versions, addrs: [] }
+    type: 'leaseGrant',
+    job: JOB,
+    attempt: 1,
+    requester: requester.p2p.self,
+    units: [gpu('GPU-0')],
+    epoch: 1,
+    holdTtlMs: 15_000,
+    priceMicroPerGpuHour: 1,
+    versions,
+    addrs: []
   }
   const signed = { from: member.p2p.self, issuedAt: Date.now(), expiresAt: Date.now() + 15_000, body }
   return { ...signed, bytes: sealEnvelope(signed, { network, sign: member.identity.sign }) }
@@ -91,7 +99,9 @@ test.serial('two members of a Commit exchange datagrams over a relay, and a chan
   const atA = movable([first.port, second.port])
   const [toB, toA] = await Promise.all([join(a, b, atA.port), join(b, a, atB.port)])
   t.is(toB.relayName, 'kelp-puffin')
-  const [gotFirst, gotSecond, gotB] = [heard(first.port), heard(second.port), heard(atB.port)]
+  const gotFirst = heard(first.port)
+  const gotSecond = heard(second.port)
+  const gotB = heard(atB.port)
   first.port.send(Buffer.from('from a'), toB)
   atB.port.send(Buffer.from('from b'), toA)
   await until(() => gotB.includes(`from a ${toA.port}`) && gotFirst.includes(`from b ${toB.port}`), 'both ways')
@@ -143,7 +153,8 @@ test.serial('a relay serves only members of a job that all of them have granted,
 
 test.serial('a member that leaves twice does not end the pair that has begun meanwhile', async (t) => {
   const { relays, streams, relay, a, b, commit, join } = await relayed(t)
-  const [atA, atB] = [await openSocket(t), await openSocket(t)]
+  const atA = await openSocket(t)
+  const atB = await openSocket(t)
   const { signal } = new AbortController()
   const first = await a.p2p.openRelayStream(relay.p2p.self)
   const leave = async () => await sendFrame(first, new Uint8Array(), signal)
@@ -165,8 +176,10 @@ test.serial('a member that leaves twice does not end the pair that has begun mea
 
 test.serial('members find each other again at a relay that has started anew', async (t) => {
   const { restart, a, b, commit, join } = await relayed(t)
-  const [atA, atB] = [await openSocket(t), await openSocket(t)]
-  const [atNewB, atNewA] = [Promise.withResolvers<Endpoint>(), Promise.withResolvers<Endpoint>()]
+  const atA = await openSocket(t)
+  const atB = await openSocket(t)
+  const atNewB = Promise.withResolvers<Endpoint>()
+  const atNewA = Promise.withResolvers<Endpoint>()
   await Promise.all([join(a, b, atA.port, commit, atNewB.resolve), join(b, a, atB.port, commit, atNewA.resolve)])
   await restart()
   const [toB, toA] = await Promise.all([atNewB.promise, atNewA.promise])
@@ -178,7 +191,8 @@ test.serial('members find each other again at a relay that has started anew', as
 
 test.serial('the kernel relays no pair that has ended while it was told of it', async (t) => {
   const inKernel = new Set<string>()
-  const [asked, isSlow] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const asked = Promise.withResolvers<void>()
+  const isSlow = Promise.withResolvers<void>()
   const privileged = {
     relay: async ({ id }: { id: string }) => {
       asked.resolve()
@@ -189,7 +203,8 @@ test.serial('the kernel relays no pair that has ended while it was told of it', 
     closeRelay: async (id: string) => void inKernel.delete(id)
   }
   const { relays, a, b, join } = await relayed(t, { privileged })
-  const [atA, atB] = [await openSocket(t), await openSocket(t)]
+  const atA = await openSocket(t)
+  const atB = await openSocket(t)
   const [toB] = await Promise.all([join(a, b, atA.port), join(b, a, atB.port)])
   await asked.promise
   toB.close()

@@ -17,7 +17,8 @@ import { type Acceptor, dialTls, type StreamKey, streamKey } from './tls.ts'
 /** A stream's destination. It is not an IP address, so a member can reach only the peer's own mesh addresses. */
 export const Target = { ping: 0, member: 1, head: 2 } as const
 export type Target = (typeof Target)[keyof typeof Target]
-const [REFUSED, ACCEPTED] = [0, 1]
+const REFUSED = 0
+const ACCEPTED = 1
 
 /** How long a direct connection may take before libp2p is tried too. */
 const HEAD_START_MS = 300

@@ -65,7 +65,10 @@ export class StreamMesh {
     this.#pairs.get(peer)?.link.close()
     if (isHead) this.#head = peer
     const link = new Link({
-      ...{ self, peer, secret, sessions },
+      self,
+      peer,
+      secret,
+      sessions,
       traffic: this.#traffic,
       endpoints: vetEndpoints(endpoints, vetting),
       onStream: async () => {

@@ -29,10 +29,15 @@ async function member(t: ExecutionContext, ipv4: string, isHead = false) {
   await p2p.start()
   const { server, port } = await listen(t)
   server.close()
-  const [up, routed] = [Promise.withResolvers<unknown>(), Promise.withResolvers<OpenStream>()]
+  const up = Promise.withResolvers<unknown>()
+  const routed = Promise.withResolvers<OpenStream>()
   const asked: string[] = []
   const mesh = new StreamMesh({
-    ...{ self: p2p.self, name: 'job', sessions, port, own: { ipv4, isHead } },
+    self: p2p.self,
+    name: 'job',
+    sessions,
+    port,
+    own: { ipv4, isHead },
     vetting: { allowLoopback: true, hasIpv6: false },
     privileged: {
       routeStreams: async (_, __, open) => routed.resolve(open),
@@ -139,7 +144,8 @@ for (const carrier of ['tls', 'libp2p'] as const) {
 test.serial('only the other member of this attempt gets in', async (t) => {
   const { a, b, presharedKey } = await pair(t, 'tls')
   const { signal } = new AbortController()
-  const [endpoint, key] = [{ address: HOST, port: b.port }, streamKey(presharedKey, a.peer, b.peer)]
+  const endpoint = { address: HOST, port: b.port }
+  const key = streamKey(presharedKey, a.peer, b.peer)
   const earlier = streamKey(randomBytes(32), a.peer, b.peer)
   for (const wrong of [earlier, { ...key, psk: earlier.psk }, streamKey(presharedKey, b.peer, a.peer)])
     await t.throwsAsync(dialTls(endpoint, wrong, signal))

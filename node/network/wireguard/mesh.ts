@@ -216,7 +216,9 @@ export class JobMesh {
   async #watch(tunnel: Tunnel, openedAt: number): Promise<void> {
     const { signal } = tunnel.stop
     const { connector, spec } = tunnel
-    let [polledAt, silentMs, isOverdue] = [openedAt, 0, false]
+    let polledAt = openedAt
+    let silentMs = 0
+    let isOverdue = false
     try {
       while (!signal.aborted) {
         const isUp = await this.#sessions.has(spec.publicKey)

@@ -14,7 +14,8 @@ for folder in sys.argv[1:]: print(*{count(search, folder) for search in searches
 test("a search that would miss the job's files fails, and other searches work", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'searches-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
-  const [root, other] = [join(folder, 'swarm-0123456789'), join(folder, 'swarm-abcdef0123')]
+  const root = join(folder, 'swarm-0123456789')
+  const other = join(folder, 'swarm-abcdef0123')
   mkdirSync(join(root, 'data/set'), { recursive: true })
   writeFileSync(join(root, 'data/set/a.jpg'), '')
   symlinkSync(dirname(import.meta.dirname), join(root, 'swarm'))

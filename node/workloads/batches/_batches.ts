@@ -34,7 +34,9 @@ export async function setUp(t: ExecutionContext, program: Program, plan: Partial
 /** A line of an input file. */
 export const line = (id: string, body: object = {}, more: object = {}): string =>
   JSON.stringify({
-    ...{ custom_id: id, method: 'POST', url: '/v1/chat/completions' },
+    custom_id: id,
+    method: 'POST',
+    url: '/v1/chat/completions',
     body: { model: 'chat', messages: [{ role: 'user', content: id }], ...body },
     ...more
   })

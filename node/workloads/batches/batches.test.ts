@@ -28,7 +28,10 @@ test('the official client gets one result for each line, with what failed in a f
   t.is(status, 'validating')
   const done = await ended(client, id)
   t.like(done, {
-    ...{ status: 'completed', model: 'chat', errors: null, metadata: { for: 'a test' } },
+    status: 'completed',
+    model: 'chat',
+    errors: null,
+    metadata: { for: 'a test' },
     request_counts: { total: 3, completed: 2, failed: 1 },
     usage: { input_tokens: 14, output_tokens: 2 * WORDS.length, total_tokens: 14 + 2 * WORDS.length }
   })
@@ -200,7 +203,8 @@ test('a key sees its own files and batches, its limits count, and its batches an
   )
   const { keys } = services.address
   const { key } = await keys.add({ name: 'anna', services: ['chat'], tokensPerDay: 7, maxRequests: 1 }, 'key')
-  const [owner, anna] = [await clientOf(), await clientOf(key)]
+  const owner = await clientOf()
+  const anna = await clientOf(key)
   const first = await create(anna, [line('a')])
   const { output_file_id: output } = await ended(anna, first.id)
   t.deepEqual((await owner.batches.list()).data, [])

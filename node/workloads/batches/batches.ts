@@ -66,13 +66,31 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
       const message = `${others} batches are already in progress: wait for one to finish, or cancel one`
       throw new RefusedError(429, 'batch_limit_exceeded', message)
     }
-    const [id, created_at] = [newId('batch_'), nowS()]
+    const id = newId('batch_')
+    const created_at = nowS()
     const batch: Batch = {
-      ...{ id, object: 'batch', endpoint, model: null, errors: null, input_file_id, completion_window },
-      ...{ status: BatchStatus.validating, output_file_id: null, error_file_id: null, created_at },
-      ...{ in_progress_at: null, expires_at: created_at + windowS, finalizing_at: null, completed_at: null },
-      ...{ failed_at: null, expired_at: null, cancelling_at: null, cancelled_at: null },
-      ...{ request_counts: { total: 0, completed: 0, failed: 0 }, usage: NO_USAGE, metadata }
+      id,
+      object: 'batch',
+      endpoint,
+      model: null,
+      errors: null,
+      input_file_id,
+      completion_window,
+      status: BatchStatus.validating,
+      output_file_id: null,
+      error_file_id: null,
+      created_at,
+      in_progress_at: null,
+      expires_at: created_at + windowS,
+      finalizing_at: null,
+      completed_at: null,
+      failed_at: null,
+      expired_at: null,
+      cancelling_at: null,
+      cancelled_at: null,
+      request_counts: { total: 0, completed: 0, failed: 0 },
+      usage: NO_USAGE,
+      metadata
     }
     const record: BatchRecord = {
       batch,

@@ -98,7 +98,10 @@ export function digestOf(customId: string): string {
 
 function read({ bytes, number: line }: Line, endpoint: string): { customId: string; model: string } | BatchError {
   const wrong = (code: string, message: string, param: string | null = null): BatchError => ({
-    ...{ code, message, param, line }
+    code,
+    message,
+    param,
+    line
   })
   if (bytes === undefined)
     return wrong('invalid_request', `This line is longer than ${MAX_BODY_BYTES / 1024 / 1024} MiB.`)

@@ -13,7 +13,8 @@ const AGAIN = new Set([408, 409, 425, 429, 500, 502, 503, 504])
 /** So often a line is asked that gets such answers. */
 const MAX_TRIES = 8
 /** The first wait before the next try. Each further one is twice as long. */
-const [FIRST_WAIT_MS, MAX_WAIT_MS] = [500, 60_000]
+const FIRST_WAIT_MS = 500
+const MAX_WAIT_MS = 60_000
 /** A line that has lost so many replicas may be why they end. From then on only one such line is asked at a time. */
 const SUSPICIOUS = 2
 const MAX_LOSSES = 5

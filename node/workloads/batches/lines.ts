@@ -33,7 +33,9 @@ async function* piecesOf(path: string): AsyncGenerator<Buffer> {
 
 async function* split(pieces: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Line> {
   let parts: Buffer[] = []
-  let [number, size, end] = [1, 0, 0]
+  let number = 1
+  let size = 0
+  let end = 0
   const add = (part: Buffer): void => {
     size += part.length
     end += part.length

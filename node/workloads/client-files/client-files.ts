@@ -117,7 +117,14 @@ export class ClientFiles {
     const created_at = nowS()
     const createdMs = nextCreatedMs()
     const record: FileRecord = {
-      ...{ id, object: 'file', bytes, created_at, filename, purpose, status: 'processed', createdMs },
+      id,
+      object: 'file',
+      bytes,
+      created_at,
+      filename,
+      purpose,
+      status: 'processed',
+      createdMs,
       ...(keptS === undefined ? {} : { expires_at: created_at + keptS }),
       ...(owner === '' ? {} : { owner })
     }

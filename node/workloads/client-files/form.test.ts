@@ -60,7 +60,8 @@ test('a large file is read no faster than it is saved', async (t) => {
   const data = randomBytes(8 << 20)
   const { request, sent } = requestOf(await encoded(['file', new File([data], 'a')]), 65_536)
   const chunks: Buffer[] = []
-  let [saved, mostAhead] = [0, 0]
+  let saved = 0
+  let mostAhead = 0
   await readForm(request, async (content) => {
     for await (const chunk of content) {
       chunks.push(chunk)

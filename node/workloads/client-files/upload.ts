@@ -10,7 +10,8 @@ const MAX_BATCH_BYTES = 200 * MIB
 /** Of all others. Those for fine-tuning are checked while the client waits. */
 const MAX_FILE_BYTES = 100 * MIB
 /** An hour and thirty days, as for OpenAI. */
-const [LEAST_KEPT_S, MOST_KEPT_S] = [3600, BATCH_FILE_S]
+const LEAST_KEPT_S = 3600
+const MOST_KEPT_S = BATCH_FILE_S
 
 /** Looks into a file that is on the disk. Throws a `RefusedError` if it cannot be used. */
 export type Check = (path: string, file: { filename: string; purpose: string }) => Promise<void>

@@ -36,9 +36,13 @@ export const CreateSchema = z
   })
   .transform(({ validation_file, suffix, metadata, hyperparameters, method, ...asked }) => ({
     ...asked,
-    ...{ validation_file: validation_file ?? null, suffix: suffix ?? '', metadata: metadata ?? null },
+    validation_file: validation_file ?? null,
+    suffix: suffix ?? '',
+    metadata: metadata ?? null,
     hyperparameters: {
-      ...{ n_epochs: AUTO, batch_size: AUTO, learning_rate_multiplier: AUTO },
+      n_epochs: AUTO,
+      batch_size: AUTO,
+      learning_rate_multiplier: AUTO,
       ...given(method?.supervised?.hyperparameters ?? hyperparameters ?? {})
     }
   }))

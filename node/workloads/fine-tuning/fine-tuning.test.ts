@@ -183,7 +183,8 @@ test('an engine that cannot load adapters at run time starts with them, without 
 })
 
 test('the model of a job that was cancelled while the engine loaded it is not given to other replicas', async (t) => {
-  const [loading, mayLoad] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const loading = Promise.withResolvers<void>()
+  const mayLoad = Promise.withResolvers<void>()
   const {
     node,
     services,
@@ -270,7 +271,8 @@ test('after a restart of the node, replicas that have all adapters go on', async
 })
 
 test('a job goes on while its node is away', async (t) => {
-  const [begun, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const begun = Promise.withResolvers<void>()
+  const finish = Promise.withResolvers<void>()
   const train: Trainer = async (...given) => {
     begun.resolve()
     await finish.promise

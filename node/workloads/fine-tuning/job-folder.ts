@@ -26,7 +26,12 @@ export class JobFolder extends WorkloadFolder<TuningRecord> {
   log(event: Pick<TuningEvent, 'message'> & Partial<TuningEvent>): void {
     const id = newId('ftevent-')
     const whole: TuningEvent = {
-      ...{ object: 'fine_tuning.job.event', id, created_at: nowS(), level: 'info', type: 'message', data: null },
+      object: 'fine_tuning.job.event',
+      id,
+      created_at: nowS(),
+      level: 'info',
+      type: 'message',
+      data: null,
       ...event
     }
     this.#events.append(JSON.stringify(whole))

@@ -32,7 +32,8 @@ export function shapeOf(model: Pick<KnownModel, 'texts'>): ModelShape | undefine
   const config = { ...outer, ...(Object(outer['text_config']) as Record<string, unknown>) }
   const size = (...names: string[]): number | undefined =>
     names.map((name) => config[name]).find((value): value is number => Number.isInteger(value) && Number(value) > 0)
-  const [layers, hidden] = [size('num_hidden_layers', 'n_layer'), size('hidden_size', 'n_embd')]
+  const layers = size('num_hidden_layers', 'n_layer')
+  const hidden = size('hidden_size', 'n_embd')
   if (layers === undefined || hidden === undefined) return undefined
   const heads = size('num_attention_heads', 'n_head') ?? 1
   const head = size('head_dim') ?? hidden / heads

@@ -41,7 +41,9 @@ export interface Stage {
 /** @param strangers answer instead of the workers of the first jobs */
 export function setUp(t: ExecutionContext, ...strangers: RequestListener[]): Stage {
   const top = mkdtempSync(join(tmpdir(), 'swarm-maps-'))
-  const [dir, dataDir, output] = [join(top, 'program'), join(top, 'data'), join(top, 'results')]
+  const dir = join(top, 'program')
+  const dataDir = join(top, 'data')
+  const output = join(top, 'results')
   mkdirSync(dir)
   const ended = new AbortController()
   const node = new FakeNode(
@@ -65,7 +67,11 @@ export function setUp(t: ExecutionContext, ...strangers: RequestListener[]): Sta
     return maps
   }
   const stage: Stage = {
-    ...{ node, dir, output, open, maps: open() },
+    node,
+    dir,
+    output,
+    open,
+    maps: open(),
     write(files) {
       for (const [name, text] of Object.entries(files)) {
         mkdirSync(dirname(join(dir, name)), { recursive: true })

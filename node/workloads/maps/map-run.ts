@@ -89,13 +89,20 @@ export class MapRun implements Run<MapView> {
     this.#state = new SavedState(folder, setup, () => this.#notify())
     this.#dispatcher = new Dispatcher(collector.outcomes.pieces)
     this.#checker = new Checker({
-      ...{ plan: setup.check, collector, dispatcher: this.#dispatcher },
+      plan: setup.check,
+      collector,
+      dispatcher: this.#dispatcher,
       origins: () => this.#workers.origins,
       onWrong: (provider) => this.#workers.dismiss(provider)
     })
     this.#workers = new Workers({
       isWrong: (provider) => this.#checker.isWrong(provider),
-      ...{ node, folder, logs, setup, now, list },
+      node,
+      folder,
+      logs,
+      setup,
+      now,
+      list,
       dispatcher: this.#dispatcher,
       resultPaths: ALL_RESULTS.map((entry) => join(setup.output, entry)),
       arriving: collector.arriving,

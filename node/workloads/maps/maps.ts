@@ -218,7 +218,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     if ((await readFile(inputList, 'utf8').catch(() => '[]')) !== inputs) await replaceFile(inputList, inputs)
     const { MapRun } = await import('./map-run.ts')
     const run = await MapRun.start({
-      ...{ node, folder, setup, isResumed },
+      node,
+      folder,
+      setup,
+      isResumed,
       logs: this.#logs(setup.name),
       now: () => performance.now(),
       onChange: () => this.changes.tell()
@@ -261,8 +264,14 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
 }
 
 const NOTHING = {
-  ...{ pieces: 0, done: 0, failed: 0, failures: [], spentMicro: 0 },
-  ...{ checked: 0, redone: 0, wrongProviders: [] }
+  pieces: 0,
+  done: 0,
+  failed: 0,
+  failures: [],
+  spentMicro: 0,
+  checked: 0,
+  redone: 0,
+  wrongProviders: []
 }
 
 /** A map is named after its program by default, so the same name and folder do not prove that a command is a re-run. */

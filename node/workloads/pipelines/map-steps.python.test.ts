@@ -26,16 +26,22 @@ function setUp(t: ExecutionContext) {
   const open = (): Steps => {
     const made = new Steps({
       node: Object.assign(node, more) as unknown as StepsOptions['node'],
-      ...{ maps: stage.maps, dataDir: join(dir, '..', 'data'), maxArchiveBytes: () => 1e7 }
+      maps: stage.maps,
+      dataDir: join(dir, '..', 'data'),
+      maxArchiveBytes: () => 1e7
     })
     t.teardown(async () => await made.close())
     return made
   }
   const all = {
-    ...{ stage, node, output, steps: open() },
+    stage,
+    node,
+    output,
+    steps: open(),
     begin: async (steps: Record<string, { run: string; map?: string[]; reads?: string }>, into = output) =>
       await all.steps.begin({
-        ...{ name: 'all', output: into },
+        name: 'all',
+        output: into,
         steps: Object.entries(steps).map(([name, { run, map, reads }]) => {
           const data = reads === undefined ? [] : [{ name: 'input', path: `job:${reads}` }]
           const job = { needs, command: ['sh', '-c', run, '_', '{}'], data, waitMs: 0 } as never

@@ -66,12 +66,18 @@ export class StepMaps {
     try {
       await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
-        ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy, maxCostMicro: job.maxCostMicro },
+        ...plan,
+        name: this.nameOf(name),
+        env,
+        output,
+        doneBy: job.doneBy,
+        maxCostMicro: job.maxCostMicro,
         step: { code, earlier, readsStep: from !== undefined, results, sources },
         job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',
-        ...{ dir: '', alsoFrom: [program] }
+        dir: '',
+        alsoFrom: [program]
       })
     } finally {
       await rm(program, { recursive: true, force: true })

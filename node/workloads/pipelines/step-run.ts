@@ -131,7 +131,9 @@ export class StepRun implements Run<StepsView> {
       const { steps } = this.setup
       const next = nextSteps(
         steps.map((step) => ({
-          ...{ name: step.name, phase: step.phase, isWanted: isWanted(step, steps) },
+          name: step.name,
+          phase: step.phase,
+          isWanted: isWanted(step, steps),
           after: stepsBefore(step, steps)
         }))
       )

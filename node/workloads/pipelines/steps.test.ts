@@ -22,7 +22,8 @@ function stepOf(dir: string, text: string): StepsSubmission['steps'][number] {
 
 function setUp(t: ExecutionContext) {
   const top = mkdtempSync(join(tmpdir(), 'swarm-steps-'))
-  const [dir, output] = [join(top, 'program'), join(top, 'results')]
+  const dir = join(top, 'program')
+  const output = join(top, 'results')
   mkdirSync(dir)
   const node = new FakeNode(() => () => {})
   /** Submissions that are refused, by the name of their step. */
@@ -58,7 +59,12 @@ function setUp(t: ExecutionContext) {
     rmSync(top, { recursive: true, force: true, maxRetries: 5 })
   })
   const stage = {
-    ...{ node, refused, released, top, open, steps: open() },
+    node,
+    refused,
+    released,
+    top,
+    open,
+    steps: open(),
     write: (name: string, text: string) => writeFileSync(join(dir, name), text),
     begin: async (...texts: string[]) =>
       await stage.steps.begin({ name: 'all', output, steps: texts.map((text) => stepOf(dir, text)) }),

@@ -123,7 +123,10 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
 
   #start(setup: StepsSetup): void {
     const run = new StepRun({
-      ...{ node: this.#options.node, folder: this.folder(setup.name), setup, maps: this.#maps(setup.name) },
+      node: this.#options.node,
+      folder: this.folder(setup.name),
+      setup,
+      maps: this.#maps(setup.name),
       folders: this.#folders(setup),
       releaseResult: this.#options.releaseResult,
       programs: this.#programs(setup.name),

@@ -14,7 +14,11 @@ export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archi
   const isRead = steps.some((other) => readBy(other).includes(name))
   return {
     ...job,
-    ...{ name, env, output, data: dataOf(step, steps), source: { archive } },
+    name,
+    env,
+    output,
+    data: dataOf(step, steps),
+    source: { archive },
     after: after.filter((other) => !steps.some((one) => one.name === other)),
     result: job.result ?? (isNeededHere(step, steps) ? 'both' : isRead ? 'provider' : 'here'),
     waitMs: job.waitMs > 0 ? job.waitMs : WAIT_MS,

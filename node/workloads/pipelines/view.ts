@@ -22,7 +22,9 @@ export function viewOf(
     const { phase, reason, provider, startedAt, endedAt, pieces, jobId, map } = step
     const view = jobId === undefined || step.phase !== StepPhase.running ? undefined : jobOf(jobId)
     return {
-      ...{ name: step.name, phase, ...given({ provider, output: step.output, startedAt, endedAt, pieces }) },
+      name: step.name,
+      phase,
+      ...given({ provider, output: step.output, startedAt, endedAt, pieces }),
       ...given({ job: jobId, provider: view && providerOf(view), unreachableSinceAt: view?.unreachableSinceAt }),
       after: [...new Set([...step.after, ...readBy(step)])],
       ...given({ waitsFor: view?.waitsFor }),

@@ -96,7 +96,8 @@ test('who loses the key loses the answers that are on their way too', async (t) 
   const { program, next } = patient()
   const { keyOf, askAs, keys } = await start(t, program)
   const key = await keyOf('anna')
-  const [waiting, streaming] = [askAs(key, { model: 'chat' }), askAs(key, { model: 'chat', stream: true })]
+  const waiting = askAs(key, { model: 'chat' })
+  const streaming = askAs(key, { model: 'chat', stream: true })
   const held = [await next(), await next()]
   held.at(-1)?.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: {}\n\n')
   const begun = await Promise.race([waiting, streaming])

@@ -7,11 +7,9 @@ const messages = [{ role: 'user' as const, content: 'Hello' }]
 const isTaken = () => false
 
 async function start(t: ExecutionContext) {
-  const [owner, anna, ben] = [
-    await setUp(t, openAiEngine()),
-    await setUp(t, openAiEngine()),
-    await setUp(t, openAiEngine())
-  ]
+  const owner = await setUp(t, openAiEngine())
+  const anna = await setUp(t, openAiEngine())
+  const ben = await setUp(t, openAiEngine())
   for (const { services } of [owner, anna, ben]) await services.open()
   await owner.begin()
   await until(owner.services, ({ state }) => state === 'ready')

@@ -183,11 +183,9 @@ function rowOf({ model_name: model, key, replica }: Labels, values: Record<strin
     const count = valueOf(`${name}_count`)
     return count === 0 ? undefined : valueOf(`${name}_sum`) / count
   }
-  const [firstS, tokenS, endS] = [
-    meanOf('time_to_first_token_seconds'),
-    meanOf('request_time_per_output_token_seconds'),
-    meanOf('e2e_request_latency_seconds')
-  ]
+  const firstS = meanOf('time_to_first_token_seconds')
+  const tokenS = meanOf('request_time_per_output_token_seconds')
+  const endS = meanOf('e2e_request_latency_seconds')
   return {
     model,
     ...(key === '' ? {} : { key }),

@@ -44,7 +44,12 @@ test('a change is kept on the disk if the program before first answers while it 
   await earlier.save({ ...setup, generation: 0 }, await folder.program())
   const answered = Promise.withResolvers<void>()
   const service = new Service({
-    ...{ node, folder, setup, results: join(dir, 'replicas'), isNew: true, now: () => performance.now() },
+    node,
+    folder,
+    setup,
+    results: join(dir, 'replicas'),
+    isNew: true,
+    now: () => performance.now(),
     onChange: () => {
       if (service.ready().length > 0) answered.resolve()
     }
@@ -79,7 +84,12 @@ test('if nobody takes a changed program after a pause has begun for it, the old 
   let skippedMs = 0
   let onChange = Promise.withResolvers<void>()
   const service = new Service({
-    ...{ node, folder, setup, results: join(dir, 'replicas'), isNew: true, now: () => performance.now() + skippedMs },
+    node,
+    folder,
+    setup,
+    results: join(dir, 'replicas'),
+    isNew: true,
+    now: () => performance.now() + skippedMs,
     onChange: () => onChange.resolve()
   })
   t.teardown(async () => {
@@ -130,9 +140,15 @@ async function onFullDisk(t: ExecutionContext, { ends = false } = {}) {
   const setup: ServiceSetup = { ...plan, name: 'chat', generation: 1, openedAt: Date.now() }
   await folder.save(setup, { archive, env: {} })
   disk.isFull = true
-  const [full, given] = [Promise.withResolvers<ServiceView>(), Promise.withResolvers<ServiceView>()]
+  const full = Promise.withResolvers<ServiceView>()
+  const given = Promise.withResolvers<ServiceView>()
   const service = new Service({
-    ...{ node, folder, setup, results: join(dir, 'replicas'), isNew: true, now: () => performance.now() },
+    node,
+    folder,
+    setup,
+    results: join(dir, 'replicas'),
+    isNew: true,
+    now: () => performance.now(),
     onChange: () => {
       const view = service.view('')
       if (view.note.includes('ENOSPC')) full.resolve(view)

@@ -68,7 +68,10 @@ export class Service implements Backends, Workload {
     this.#earlier = new WorkloadFolder(join(folder.dir, 'earlier'), 'service')
     this.#held = new HeldRequests({ most: () => this.setup.maxRequests, whyNone: () => this.whyNone() })
     this.replicas = new ReplicaSet({
-      ...{ node, folder, results, now },
+      node,
+      folder,
+      results,
+      now,
       setup: () => this.setup,
       isPacked: true,
       wanted: () => this.scaler.wanted,

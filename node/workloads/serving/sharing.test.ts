@@ -22,7 +22,8 @@ test('with a key, programs of other machines get in as long as the address is op
 })
 
 test('a node without services of its own opens its address for one that it joins, and closes it when it leaves', async (t) => {
-  const [owner, guest] = [await setUp(t, openAiEngine()), await setUp(t, openAiEngine())]
+  const owner = await setUp(t, openAiEngine())
+  const guest = await setUp(t, openAiEngine())
   for (const { services } of [owner, guest]) await services.open()
   await owner.begin()
   await until(owner.services, ({ state }) => state === 'ready')

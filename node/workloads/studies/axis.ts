@@ -21,7 +21,8 @@ export function axisOf(values: readonly number[], from: number, to: number): Axi
 
 /** A logarithmic scale with given ticks, for steps and their rungs. */
 export function rungAxis(ticks: readonly number[], from: number, to: number): Axis {
-  const [low, high] = [Math.log(ticks[0] ?? 1), Math.log(ticks.at(-1) ?? 1)]
+  const low = Math.log(ticks[0] ?? 1)
+  const high = Math.log(ticks.at(-1) ?? 1)
   const span = high - low || 1
   const at = (value: number): number => from + ((Math.log(Math.max(value, 1e-12)) - low) / span) * (to - from)
   return { at, ticks: ticks.map((value) => ({ value, label: String(value) })) }
@@ -40,7 +41,8 @@ export function countAxis(first: number, last: number, from: number, to: number)
 
 function evenAxis(min: number, max: number, from: number, to: number): Axis {
   const margin = (max - min || Math.abs(max) || 1) * 0.06
-  const [low, high] = [min - margin, max + margin]
+  const low = min - margin
+  const high = max + margin
   const each = tickInterval(high - low)
   const at = (value: number): number => from + ((value - low) / (high - low)) * (to - from)
   const ticks = []
@@ -50,7 +52,8 @@ function evenAxis(min: number, max: number, from: number, to: number): Axis {
 }
 
 function logAxis(min: number, max: number, from: number, to: number): Axis {
-  const [low, high] = [Math.log10(min) - 0.05, Math.log10(max) + 0.05]
+  const low = Math.log10(min) - 0.05
+  const high = Math.log10(max) + 0.05
   const at = (value: number): number =>
     from + ((Math.log10(Math.max(value, min / 2)) - low) / (high - low)) * (to - from)
   const ticks = []

@@ -83,7 +83,9 @@ function mark(trial: TrialView, x: number, y: Axis, isBest: boolean): string {
   const title = `<title>${escape(describe(trial))}</title>`
   if (trial.value === undefined) {
     if (trial.phase !== 'failed') return ''
-    const [left, right, top] = [px(x - 4), px(x + 4), TOP + 4]
+    const left = px(x - 4)
+    const right = px(x + 4)
+    const top = TOP + 4
     return `<g stroke="${COLORS.failed}" stroke-width="2">${title}<path d="M${left} ${top}L${right} ${top + 8}M${right} ${top}L${left} ${top + 8}"/></g>`
   }
   const at = `cx="${px(x)}" cy="${px(y.at(trial.value))}"`
@@ -107,7 +109,8 @@ function describe({ number, phase, value, step, params, providers }: TrialView):
 }
 
 function bestLabel(best: TrialView, x: Axis, y: Axis): string {
-  const [left, top] = [x.at(best.number), y.at(best.value ?? 0)]
+  const left = x.at(best.number)
+  const top = y.at(best.value ?? 0)
   const isRight = left > VALUES[1] - 130
   const isLow = top > BOTTOM - 30
   const style = { anchor: isRight ? 'end' : 'start', color: COLORS.best, weight: 600, size: 12.5 } as const

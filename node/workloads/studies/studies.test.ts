@@ -119,7 +119,8 @@ test('the reports of a job count even if it ends while they are still being read
 
 test('closing a study waits for jobs that are being submitted, so that none is submitted twice later', async (t) => {
   const { node, make, submission } = setUp(t)
-  const [asked, taken] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const asked = Promise.withResolvers<void>()
+  const taken = Promise.withResolvers<void>()
   const submit = node.submit.bind(node)
   let count = 0
   node.submit = async (job) => {

@@ -159,7 +159,10 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     // Imported for the first study, because most nodes never have one.
     const { StudyRun } = await import('./study-run.ts')
     return new StudyRun({
-      ...{ node, folder: this.folder(setup.name), setup, python },
+      node,
+      folder: this.folder(setup.name),
+      setup,
+      python,
       onChange: () => this.changes.tell(),
       ...(searcher === undefined ? {} : { searcher })
     })

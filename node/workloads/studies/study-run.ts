@@ -77,7 +77,9 @@ export class StudyRun implements Run<StudyView> {
     this.#log = new StudyLog(folder.dir)
     this.#timeouts = new ReportTimeouts(setup.reportTimeoutMs, (job, silentMs) => this.#onSilence(job, silentMs))
     this.#searcher = new SearcherQueue({
-      ...{ plan: setup.plan, python, searcher },
+      plan: setup.plan,
+      python,
+      searcher,
       study: () => this.#study,
       onProgress: (line) => this.#setNote(line),
       onFailure: (error) => this.#fail(error)

@@ -45,7 +45,8 @@ export function ranked({ trials, mode, best }: StudyView): TrialView[] {
     value === undefined ? number : sign * value
   ]
   return trials.toSorted((a, b) => {
-    const [left, right] = [rank(a), rank(b)]
+    const left = rank(a)
+    const right = rank(b)
     const at = left.findIndex((part, index) => part !== right[index])
     return at < 0 ? 0 : (left[at] ?? 0) - (right[at] ?? 0)
   })

@@ -40,10 +40,20 @@ export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slo
   const { study, trialTimes, endedAt } = log
   const trials = study.trials.map((trial) => trialView(trial, trialTimes.get(trial.number)))
   return {
-    ...{ name, state: isRunning ? StudyState.running : stateOf(log), reason: study.reason, note: note || renewed },
+    name,
+    state: isRunning ? StudyState.running : stateOf(log),
+    reason: study.reason,
+    note: note || renewed,
     ...(setup.changes && { changes: setup.changes }),
-    ...{ metric: plan.metric, mode: plan.mode, searcher: plan.searcher.name, seed: plan.searcher.seed },
-    ...{ wanted: trialsInAll(study, plan), slots, output, openedAt, trials },
+    metric: plan.metric,
+    mode: plan.mode,
+    searcher: plan.searcher.name,
+    seed: plan.searcher.seed,
+    wanted: trialsInAll(study, plan),
+    slots,
+    output,
+    openedAt,
+    trials,
     ...given({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),
     ...pricesOf(setup.job),
     command: setup.job.command,
@@ -60,7 +70,13 @@ function trialView(trial: Trial, times: TrialTimes | undefined): TrialView {
   const value = lastValue(trial)
   const { number, params, phase, job, providers, reports, rungs, losses, redone, reason } = trial
   return {
-    ...{ number, params, phase, providers: [...providers], losses, redone, reason },
+    number,
+    params,
+    phase,
+    providers: [...providers],
+    losses,
+    redone,
+    reason,
     step: reports.at(-1)?.step ?? 0,
     reports: reports.map((one) => ({ step: one.step, value: finite(one.value) })),
     rungs: rungs.map((one) => ({ rung: one.rung, value: finite(one.value), verdict: one.verdict })),

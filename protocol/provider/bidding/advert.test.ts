@@ -16,7 +16,8 @@ function sealedBytes(body: Message): number {
 }
 
 test('a host with eight GPUs, relays and all features stays within the message sizes of 0.3.0', (t) => {
-  const [advert, bid] = [samples.resourceAdvert as ResourceAdvert, samples.bid as Bid]
+  const advert = samples.resourceAdvert as ResourceAdvert
+  const bid = samples.bid as Bid
   const host = {
     units: times(8, { ...advert.units[0]!, unit: text(40), model: 'NVIDIA H100 80GB HBM3' }),
     addrs: times(8, text(150)),

@@ -9,7 +9,10 @@ const requirements = '12'.repeat(32)
 const settings: ProviderSettings = {
   ...SETTINGS,
   versions: { ...SETTINGS.versions, pythons: ['3.12', '3.13'] },
-  ...{ builds: true, buildMs: 7_000, environments: [requirements], installedPythons: { '3.13': [] } }
+  builds: true,
+  buildMs: 7_000,
+  environments: [requirements],
+  installedPythons: { '3.13': [] }
 }
 
 function answer(needs: Partial<JobOffer['needs']>): Bench {

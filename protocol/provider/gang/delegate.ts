@@ -47,7 +47,8 @@ export function onStatusAsk(
 ): void {
   const { table } = transition.state
   const lease = `${body.job}/${body.attempt}`
-  const [gang, copy] = [transition.gang(lease), table.copies[lease]]
+  const gang = transition.gang(lease)
+  const copy = table.copies[lease]
   const requester = gang?.requester ?? copy?.requester ?? row?.requester
   if (requester !== from)
     return transition.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))

@@ -75,7 +75,9 @@ export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cau
   transition.record({ type: 'provider/gangMemberLost', lease, epoch, ...why })
   closeTunnelTo(transition, lease, peer)
   const now = transition.gang(lease) ?? gang
-  const [left, nodes, fewest] = [remainingMembers(now).length, commit.members.length, commit.minNodes]
+  const left = remainingMembers(now).length
+  const nodes = commit.members.length
+  const fewest = commit.minNodes
   transition.emit('member:lost', gang, { ...why, left, nodes, fewest })
   transition.clearTimers(lease, 'members')
   sendMemberList(transition, now, peer)

@@ -16,7 +16,8 @@ import { inspectOrDecide } from './inspection.ts'
 import { canContinueWithout, lossesOf } from './losses.ts'
 
 export function settleTraining(transition: Transition, lease: string): void {
-  const [row, gang] = [transition.row(lease), transition.gang(lease)]
+  const row = transition.row(lease)
+  const gang = transition.gang(lease)
   if (row === undefined || !isRunning(row.phase) || gang?.phase !== GangPhase.running || gang.held !== undefined) return
   const { excluded, isMajority } = largestSide(transition, row, gang)
   const { disputeMono: before } = transition.member(lease)

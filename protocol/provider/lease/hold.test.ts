@@ -17,7 +17,8 @@ import {
 } from '../_fixtures.ts'
 import { attemptKey } from '../state.ts'
 
-const [first, other] = [named('t-1'), named('t-2')]
+const first = named('t-1')
+const other = named('t-2')
 
 /** Two jobs of one requester, first the one with the smaller gang hash. */
 function byHash(): [typeof first, typeof first] {

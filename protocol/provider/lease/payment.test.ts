@@ -55,8 +55,10 @@ test('a provider says when its own endpoint is the reason', (t) => {
 })
 
 test('a lead cannot start an unfunded member, and delegates neither give nor get renewals for money', (t) => {
-  const [member, lead] = [new PaidBench(), new Bench(bob)]
-  const [own, other] = [member.granted(PAID_AWARD), lead.granted()]
+  const member = new PaidBench()
+  const lead = new Bench(bob)
+  const own = member.granted(PAID_AWARD)
+  const other = lead.granted()
   const commit = commitOf([own, { ...other, body: { ...other.body, payment: PAYMENT } }])
   const leases = [member, lead].map((each) => signedBy(each.self, each.hear(REQUESTER, commit).sent('lease')[0]!.body))
   const started = { type: 'started', job: JOB, attempt: 1, leases } as const

@@ -7,7 +7,13 @@ import { bidOf, Script, specOf, submitOf, unit, versions } from '../_script.ts'
 
 const PEERS = ['a', 'b', 'c']
 const split = {
-  ...{ layers: 40, layerMib: 1024, memberMib: 1024, firstMib: 0, lastMib: 0, data: 'model', firstHasData: false },
+  layers: 40,
+  layerMib: 1024,
+  memberMib: 1024,
+  firstMib: 0,
+  lastMib: 0,
+  data: 'model',
+  firstHasData: false,
   token: { roundTrips: 2, readMib: 40_000 }
 }
 const gpu = (gb: number) => ({

@@ -43,7 +43,8 @@ export function recruit(transition: Transition, job: Job): void {
     transition.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(transition, job, usable)),
     transition.state.trust?.proven
   )
-  const [[bid, ...others], [planned]] = [ranked, planRows(ranked, 1, job.spec.needs)]
+  const [bid, ...others] = ranked
+  const [planned] = planRows(ranked, 1, job.spec.needs)
   if (bid === undefined || planned === undefined) return
   const row = { ...planned, ...classify(transition.state.contacts, bid.peer) }
   transition.record({ type: 'requester/recruited', job: job.job, attempt: job.attempt, row })

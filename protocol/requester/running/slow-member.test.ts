@@ -27,7 +27,12 @@ function heldUp(over: Partial<JobSpec> = {}, needs: Partial<Requirements> = {}, 
       [slow, 1]
     ] as const)
       script.receive(peer, {
-        ...{ type: 'progress', job: JOB, attempt: 1, epoch: 7, number, step: 30 * number },
+        type: 'progress',
+        job: JOB,
+        attempt: 1,
+        epoch: 7,
+        number,
+        step: 30 * number,
         metrics: { compute_s: number === 1 ? 60 : seconds, steps }
       })
     pass(6)
@@ -38,7 +43,11 @@ function heldUp(over: Partial<JobSpec> = {}, needs: Partial<Requirements> = {}, 
 
 const beat = (script: Script, peer: string, stored?: number): Script =>
   script.receive(peer, {
-    ...{ type: 'heartbeat', job: JOB, attempt: 1, epoch: 7, count: 3 },
+    type: 'heartbeat',
+    job: JOB,
+    attempt: 1,
+    epoch: 7,
+    count: 3,
     ...(stored === undefined ? {} : { stored })
   })
 
@@ -113,7 +122,11 @@ test('programs that store something all the time do not make the requester ask a
 test('a provider that is known to be as slow does not take the place', (t) => {
   const { script, lead } = heldUp({}, { family: 'resnet' })
   const run = (provider: string, stepsPerSecond: number) => ({
-    ...{ family: 'resnet', gpu: '', gpus: 1, provider, stepsPerSecond }
+    family: 'resnet',
+    gpu: '',
+    gpus: 1,
+    provider,
+    stepsPerSecond
   })
   const runs = Array.from({ length: 10 }, () => [run('p1', 9), run('p2', 9), run('p3', 9), run('p4', 2)]).flat()
   script.report({ type: 'pastRuns', runs })

@@ -160,7 +160,8 @@ export const costBench: Bench = {
 async function windows(pid: number): Promise<number[]> {
   const parts: number[] = []
   for (let window = 0; window <= WINDOWS; window++) {
-    const [startedMs, before] = [performance.now(), cpuMs(pid)]
+    const startedMs = performance.now()
+    const before = cpuMs(pid)
     await sleep(WINDOW_MS)
     parts.push((100 * (cpuMs(pid) - before)) / (performance.now() - startedMs))
   }

@@ -68,7 +68,8 @@ export const bench: Bench = {
       await shape(world)
       for (let run = 1; run <= RUNS; run++) {
         const set = await makeSet(world, run)
-        const [first, second] = [await readOnce(world, set), await readOnce(world, set)]
+        const first = await readOnce(world, set)
+        const second = await readOnce(world, set)
         const ratio = (first.batchAt - first.beganAt) / (first.endedAt - first.beganAt)
         runs['data_first_batch']?.push(ratio)
         runs['data_second_run']?.push(second.bytes / first.bytes)

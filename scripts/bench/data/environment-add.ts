@@ -44,7 +44,9 @@ export const bench: Bench = {
       await run(uv, ['venv', '--python', python, 'venv'])
       await run(uv, [...install, TORCH])
       report(`torch alone: ${(await secondsOf(world, [])).toFixed(1)} s`)
-      const [ratios, own, plain]: [number[], number[], number[]] = [[], [], []]
+      const ratios: number[] = []
+      const own: number[] = []
+      const plain: number[] = []
       for (const { name } of SMALL) {
         const addedS = (await secondsOf(world, [name])) - (await secondsOf(world, [name]))
         const uvS = (await run(uv, [...install, name])).durationMs / 1000
@@ -62,7 +64,8 @@ export const bench: Bench = {
 
 /** From the submission to the end of a program that imports the added packages. */
 async function secondsOf(world: BenchTestnet, added: string[]): Promise<number> {
-  const [dir, requirements] = [join(world.folder, 'program'), join(world.folder, 'requirements.txt')]
+  const dir = join(world.folder, 'program')
+  const requirements = join(world.folder, 'requirements.txt')
   mkdirSync(dir, { recursive: true })
   writeFileSync(join(dir, 'main.py'), `import ${['torchgen', ...added].join()}\n`)
   writeFileSync(requirements, [TORCH, ...added].join('\n'))

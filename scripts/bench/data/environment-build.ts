@@ -21,7 +21,8 @@ export const bench: Bench = {
   missing: missingForBuilds,
   run: async (report) => {
     const folder = mkdtempSync(join(tmpdir(), 'swarm-bench-environment-'))
-    const [overPip, overCold]: [number[], number[]] = [[], []]
+    const overPip: number[] = []
+    const overCold: number[] = []
     try {
       for (let round = 1; round <= ROUNDS; round++) {
         const dir = join(folder, String(round))

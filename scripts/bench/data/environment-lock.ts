@@ -48,7 +48,9 @@ export const bench: Bench = {
     writeFileSync(join(project, 'pyproject.toml'), pyproject(environment.pythonMinor))
     const locked = await execa(uv, ['lock', '--no-cache'], { cwd: project, env: forUv, timeout: TIMEOUT_MS })
     report(locked.stderr.split('\n').at(-1) ?? '')
-    const [first, imported, repeated]: [number[], number[], number[]] = [[], [], []]
+    const first: number[] = []
+    const imported: number[] = []
+    const repeated: number[] = []
     for (let round = 1; round <= ROUNDS; round++) {
       const local = await timed([uv, 'run', '--frozen', '--cache-dir', folder('round/uv')], project, forUv)
       const dataDir = folder('round/node')
@@ -63,7 +65,8 @@ export const bench: Bench = {
         report(`round ${round} of ${ROUNDS}: first job ${shown(cold)}, uv ${shown(local)}`)
         await compiled(dataDir)
         for (let pair = 0; pair < PAIRS; pair++) {
-          const [warm, without] = [await job(project), await job(plain)]
+          const warm = await job(project)
+          const without = await job(plain)
           repeated.push(warm.startedS - without.startedS)
           report(`repeated job ${shown(warm)}, without packages ${without.startedS.toFixed(1)} s`)
         }

@@ -43,7 +43,8 @@ export const bench: Bench = {
       writeFileSync(requirements, 'tiny_dep\n')
       const built = await timed(world, dir, requirements)
       report(`build: ${Math.round(built.ms)} ms`)
-      const [differences, spans]: [number[], number[]] = [[], []]
+      const differences: number[] = []
+      const spans: number[] = []
       for (let pair = 1; pair <= PAIRS; pair++) {
         const first = pair % 2 === 0 ? await timed(world, dir, requirements) : undefined
         const without = await timed(world, dir, undefined)

@@ -12,7 +12,8 @@ import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local
 import { type Bench, quantile } from '../bench.ts'
 import { startBenchTestnet } from '../bench-testnet.ts'
 
-const [FOLDERS, FILES_EACH] = [100, 50]
+const FOLDERS = 100
+const FILES_EACH = 50
 const ROUNDS = 40
 const PAUSE_MS = 300
 const LIMIT_MS = 600_000
@@ -61,13 +62,15 @@ export const bench: Bench = {
         return performance.now() - began
       }
       await untilRead('0\n')
-      const [file, runs] = [join(cwd, '0/0.txt'), [] as number[]]
+      const file = join(cwd, '0/0.txt')
+      const runs = [] as number[]
       for (let round = 1; round <= ROUNDS; round++) {
         await sleep(PAUSE_MS)
         // Editors save in both ways.
         writeFileSync(round % 2 === 0 ? file : `${file}.new`, `${round}\n`)
         if (round % 2 === 1) renameSync(`${file}.new`, file)
-        const [savedMs, roundTripMs] = [await untilRead(`${round}\n`), await untilRead(`${round}\n`)]
+        const savedMs = await untilRead(`${round}\n`)
+        const roundTripMs = await untilRead(`${round}\n`)
         report(`save ${round} of ${ROUNDS}: ${savedMs.toFixed(0)} ms, round trip ${roundTripMs.toFixed(0)} ms`)
         runs.push(savedMs - roundTripMs)
       }

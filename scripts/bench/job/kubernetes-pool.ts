@@ -16,7 +16,8 @@ export const bench: Bench = {
       const release = await Release.install(cluster, 'lab', { cpus: 2, pool: { idle: '2s' } })
       const more: number[] = []
       for (let round = 0; round < ROUNDS; round++) {
-        const [podS, jobS] = [await emptyPodSeconds(cluster), await firstLineSeconds(release)]
+        const podS = await emptyPodSeconds(cluster)
+        const jobS = await firstLineSeconds(release)
         report(`empty pod ${podS.toFixed(1)} s, first line ${jobS.toFixed(1)} s`)
         more.push(jobS - podS)
         await release.untilNoPods()

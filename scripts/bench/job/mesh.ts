@@ -74,7 +74,8 @@ export async function compareWays(
     const sum = new Map<Way, number>()
     for (const way of [one, other, other, one, one, other, other, one])
       sum.set(way, (sum.get(way) ?? 0) + (await throughput(way)))
-    const [mine = 0, theirs = 0] = [sum.get(job), sum.get(hand)]
+    const mine = sum.get(job) ?? 0
+    const theirs = sum.get(hand) ?? 0
     report(
       `${run === 0 ? 'warm-up' : `pair ${run} of ${runs}`}: ${(mine / 4).toFixed(0)} vs. ${(theirs / 4).toFixed(0)} Mbit/s`
     )

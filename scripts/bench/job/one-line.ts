@@ -20,7 +20,8 @@ export const bench: Bench = {
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()
     const { folder } = cleanup.adopt(tempFolders(), ({ remove }) => remove())
-    const [dataDir, cwd] = [folder('node'), folder('project')]
+    const dataDir = folder('node')
+    const cwd = folder('project')
     mkdirSync(cwd)
     writeFileSync(join(cwd, 'main.py'), 'print(6 * 7)\n')
     cleanup.defer((await startNode({ dataDir, flags: ['--cpus', '2', '--memory-mib', '3000'] })).stop)

@@ -30,7 +30,9 @@ export const bench: Bench = {
       const plain = await startPair(site, 'process')
       const ratios = { cold_userns_over_root: [] as number[], cold_process_over_root: [] as number[] }
       for (let round = 0; round < ROUNDS; round++) {
-        const [fullS, usernsS, plainS] = [await secondsOf(full), await secondsOf(userns), await secondsOf(plain)]
+        const fullS = await secondsOf(full)
+        const usernsS = await secondsOf(userns)
+        const plainS = await secondsOf(plain)
         report(`root ${fullS.toFixed(1)} s, user namespaces ${usernsS.toFixed(1)} s, process ${plainS.toFixed(1)} s`)
         ratios.cold_userns_over_root.push(usernsS / fullS)
         ratios.cold_process_over_root.push(plainS / fullS)

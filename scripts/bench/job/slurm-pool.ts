@@ -22,7 +22,8 @@ export const bench: Bench = {
       const more = []
       for (let round = 0; round < ROUNDS; round++) {
         await output(student.command(['timeout', '300', 'sh', '-c', AT_ZERO]))
-        const [emptyS, jobS] = [await secondsOf(student, EMPTY), await secondsOf(laptop, JOB)]
+        const emptyS = await secondsOf(student, EMPTY)
+        const jobS = await secondsOf(laptop, JOB)
         report(`empty allocation ${emptyS.toFixed(1)} s, job ${jobS.toFixed(1)} s`)
         more.push(jobS - emptyS)
       }

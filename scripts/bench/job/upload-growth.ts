@@ -34,13 +34,15 @@ export const bench: Bench = {
         rmSync(into, { recursive: true })
       }
     }
-    const [few, many] = [perFile(5000), perFile(50_000)]
+    const few = perFile(5000)
+    const many = perFile(50_000)
     return { upload_time_growth: [many.time / few.time], upload_memory_growth: [many.memory / few.memory] }
   }
 }
 
 async function measure(into: string): Promise<Measured> {
-  const [dir, cache] = [join(into, 'project'), new PackCache(() => Date.now() + SETTLE_MS)]
+  const dir = join(into, 'project')
+  const cache = new PackCache(() => Date.now() + SETTLE_MS)
   const rssBefore = process.memoryUsage.rss()
   const [first, packMs] = await timed(async () => await packDirectory(dir, { into, cache }))
   appendFileSync(projectFile(dir, 1237), 'one more line\n')

@@ -40,7 +40,8 @@ export const bench: Bench = {
     const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
     const servers: ChildProcess[] = []
     try {
-      const [project, empty] = [join(world.folder, 'project'), join(world.folder, 'empty')]
+      const project = join(world.folder, 'project')
+      const empty = join(world.folder, 'empty')
       const large = join(world.folder, 'large')
       mkdirSync(empty)
       writeProject(project, FILES)
@@ -64,7 +65,9 @@ export const bench: Bench = {
         // Spread evenly, since the time of an edit depends on its place in the archive.
         const index = Math.floor(((round - 0.5) * FILES) / ROUNDS)
         for (const dir of [project, large]) appendFileSync(projectFile(dir, index), 'one more line\n')
-        const [edited, plain, larger] = [await run(world, project), await run(world, empty), await run(world, large)]
+        const edited = await run(world, project)
+        const plain = await run(world, empty)
+        const larger = await run(world, large)
         const rsyncMs = await byHandMs(world, project)
         const shown = [edited, plain, larger].map(
           ({ kb, ms, exitMs }) => `${kb.toFixed(0)} kB, ${ms.toFixed(0)} ms, exit ${exitMs.toFixed(0)} ms`
@@ -89,7 +92,8 @@ export const bench: Bench = {
 async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: number; exitMs: number }> {
   await waitUntilIdle(world, AbortSignal.timeout(5000)).catch(() => {})
   const flags = ['-y', '--ray', 'none', '--cpus', '1', '--memory', '500MB', '--wait', '1m', '-C', dir]
-  const [before, began] = [sentBytes(world.requester), performance.now()]
+  const before = sentBytes(world.requester)
+  const began = performance.now()
   let measured = { ms: Number.NaN, kb: Number.NaN }
   await swarm(world, ['run', ...flags, '--', 'python', '-c', 'print("first line")'], (output) => {
     if (output.includes('first line'))
@@ -100,7 +104,8 @@ async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: 
 
 async function byHandMs(world: BenchTestnet, dir: string): Promise<number> {
   await waitUntilIdle(world, AbortSignal.timeout(5000)).catch(() => {})
-  const [ssh, host] = [sshCommand(world).join(' '), `root@${world.providers[0]?.address}`]
+  const ssh = sshCommand(world).join(' ')
+  const host = `root@${world.providers[0]?.address}`
   const script = `rsync -az --delete -e '${ssh}' ${dir}/ ${host}:${dir}-copy
     ${ssh} ${host} "cd ${dir}-copy && python3 -c 'print(1)'"`
   const [file = '', ...args] = inNamespace(world.requester.namespace, ['sh', '-ec', script])

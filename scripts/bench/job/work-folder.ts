@@ -15,7 +15,9 @@ export const bench: Bench = {
   measurements: [{ name: 'work_folder_ms', unit: 'ms', goal: 20, better: 'less' }],
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
-    const [state, sent, logs] = [tempFolder(), tempFolder(), tempFolder()]
+    const state = tempFolder()
+    const sent = tempFolder()
+    const logs = tempFolder()
     const privileged = createPrivileged({ owner: ownerName('b'), stateDir: state.path })
     const ports = new MeshPorts()
     const runs: number[] = []

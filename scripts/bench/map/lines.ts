@@ -100,7 +100,9 @@ function worker(job: string): RequestListener {
       })
     const some = results.slice(0, RESULTS_AT_ONCE)
     const state = {
-      ...{ worker: job, waiting: [], running: null },
+      worker: job,
+      waiting: [],
+      running: null,
       results: some.map(({ number, piece, text }) => {
         return { number, piece, exit: 0, ms: 1, bytes: text.length, inline: text.length, files: [] }
       })

@@ -117,7 +117,8 @@ async function runJob(world: BenchTestnet): Promise<Taken> {
     return await end()
   })
   const events = await world.events.until(`free providers after ${job}`, job, (all) => allFree(all) && all)
-  const [offered, started] = [find(events, 'job:offered'), find(events, 'job:started')]
+  const offered = find(events, 'job:offered')
+  const started = find(events, 'job:started')
   const packetMs = grantToPacket(events)
   world.events.forget(job)
   return {

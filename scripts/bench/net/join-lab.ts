@@ -218,7 +218,10 @@ if (['junk', 'month', 'admission', 'idle'].includes(task)) {
   for (let at = 1; at < 70; at++) execFileSync('ip', ['address', 'add', `${hostAt(at)}/32`, 'dev', 'lo'])
 }
 const roles: Record<string, () => Promise<void>> = {
-  ...{ junk, month, admission, idle },
+  junk,
+  month,
+  admission,
+  idle,
   'admission-node': async () =>
     await serve(await start({ listen: [addressAt(1)], announce: [addressAt(1)], maxConnections: 40 })),
   'idle-looking': async () => await idleNode(12),

@@ -43,8 +43,10 @@ async function compare(
   report: (line: string) => void,
   cleanup: Cleanup
 ): Promise<number[]> {
-  const [provider, program] = [startEndpoint(there, cleanup), startEndpoint(there, cleanup)]
-  const [requester, user] = [startEndpoint(here, cleanup), startEndpoint(here, cleanup)]
+  const provider = startEndpoint(there, cleanup)
+  const program = startEndpoint(there, cleanup)
+  const requester = startEndpoint(here, cleanup)
+  const user = startEndpoint(here, cleanup)
   const network = `bench-${process.pid}`
   const { self = '', addrs = [] } = await ask(provider, { do: 'start', network, address: there.address })
   await ask(requester, { do: 'start', network, address: here.address })

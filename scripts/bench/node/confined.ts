@@ -38,7 +38,13 @@ export const bench: Bench = {
     const cwd = folder('project')
     mkdirSync(cwd)
     const testnet = await Testnet.up({
-      ...{ dir: folder('net'), providers: 2, requesters: 1, seed: 1, isTemporary: true, cpus: 2, memoryMib: 3000 },
+      dir: folder('net'),
+      providers: 2,
+      requesters: 1,
+      seed: 1,
+      isTemporary: true,
+      cpus: 2,
+      memoryMib: 3000,
       env: (index) => ({ SWARM_CONFINE: String(index === 1) })
     })
     cleanup.defer(() => testnet.down())
@@ -46,7 +52,9 @@ export const bench: Bench = {
     for (const node of testnet.nodes) await testnet.stop(node)
     const peers: string[] = []
     for (const node of testnet.nodes) peers.push((await testnet.start(node)).peer)
-    const [root, confined, requester] = [testnet.node(0), testnet.node(1), testnet.node(2)]
+    const root = testnet.node(0)
+    const confined = testnet.node(1)
+    const requester = testnet.node(2)
     await waitForProviders(testnet, [requester], TIMEOUT_MS)
     const job = (from: NodePlan, to: NodePlan) => () => startMs(from, peers[to.index] ?? '', cwd)
     return {
@@ -62,7 +70,8 @@ async function moreMib(root: number, confined: number, report: Report): Promise<
   const more: number[] = []
   for (let sample = 0; sample < SAMPLES; sample++) {
     await sleep(PAUSE_MS)
-    const [rootMib, confinedMib] = [treeMib(root), treeMib(confined)]
+    const rootMib = treeMib(root)
+    const confinedMib = treeMib(confined)
     report(`root ${rootMib.toFixed(1)} MiB, confined ${confinedMib.toFixed(1)} MiB`)
     more.push(confinedMib - rootMib)
   }

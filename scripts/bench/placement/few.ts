@@ -53,13 +53,17 @@ export function runFew(seed: number, by: Ranker): number {
 export const bench: Bench = {
   measurements: [
     {
-      ...{ name: 'placement_few_providers', unit: '1', goal: 0.92, better: 'less' },
+      name: 'placement_few_providers',
+      unit: '1',
+      goal: 0.92,
+      better: 'less',
       pick: (seeds) => meanInterval(seeds).value
     }
   ],
   async run(report) {
     const seeds = Array.from({ length: SEEDS }, (_, at) => {
-      const [before, now] = [runFew(at + 1, withoutTrials), runFew(at + 1, ranker)]
+      const before = runFew(at + 1, withoutTrials)
+      const now = runFew(at + 1, ranker)
       return { before, now, part: now / before }
     })
     for (const rule of ['before', 'now'] as const) {

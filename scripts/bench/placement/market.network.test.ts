@@ -10,12 +10,10 @@ function meanMs(knows: Knowledge, own: Partial<MarketOptions> = {}): number {
 }
 
 test('requesters that learn from runs are between those with data sheets and those that know all speeds', (t) => {
-  const [nothing, published, learned, truth] = [
-    meanMs('nothing'),
-    meanMs('published'),
-    meanMs('shared'),
-    meanMs('truth')
-  ]
+  const nothing = meanMs('nothing')
+  const published = meanMs('published')
+  const learned = meanMs('shared')
+  const truth = meanMs('truth')
   t.true(truth < learned && learned < published && published < nothing, [truth, learned, published, nothing].join())
 })
 

@@ -163,7 +163,8 @@ function drawJobs(truth: TrueSpeeds, seed: number, load: number, count: number):
     () => MEAN_MS * exp(LENGTH_SPREAD * stream.normal() - LENGTH_SPREAD ** 2 / 2)
   )
   const drawn = Array.from({ length: count }, () => {
-    const [requester, family] = [stream.below(REQUESTERS), stream.below(FAMILIES)]
+    const requester = stream.below(REQUESTERS)
+    const family = stream.below(FAMILIES)
     const workMs = (lengths[requester * FAMILIES + family] as number) * exp(RUN_SPREAD * stream.normal())
     const declaredMs = requester % 2 === 0 ? 0 : Math.round(workMs * exp(DECLARED_SPREAD * stream.normal()))
     return { requester, family, at: stream.exponential(), workMs, declaredMs }

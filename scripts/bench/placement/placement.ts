@@ -25,7 +25,9 @@ function measure(seed: number): Record<string, number> {
   const run = (knows: Knowledge, load: number, own: Partial<MarketOptions> = {}): MarketResult =>
     runMarket({ seed, knows, load, ...own })
   const rows = LOADS.map(({ name, load }) => {
-    const [before, learned, truth] = [run('nothing', load), run('shared', load), run('truth', load)]
+    const before = run('nothing', load)
+    const learned = run('shared', load)
+    const truth = run('truth', load)
     return { name, learned, part: learned.meanMs / before.meanMs, overTruth: learned.meanMs / truth.meanMs }
   })
   const held = rows.reduce((sum, { learned }) => sum + learned.held, 0)

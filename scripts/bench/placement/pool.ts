@@ -47,7 +47,9 @@ function measure(seed: number, providers: NodePlan[], requests: JobRequest[]): {
 
 /** The unused share of the smallest fixed pool at which jobs wait no longer. */
 function fixedUnusedPct(seed: number, requests: JobRequest[], waitS: number): number {
-  let [tooFew, enough, unusedPct] = [1, POLICY.max + 4, NaN]
+  let tooFew = 1
+  let enough = POLICY.max + 4
+  let unusedPct = NaN
   while (enough - tooFew > 1) {
     const length = Math.ceil((tooFew + enough) / 2)
     const providers = Array.from({ length }, (_, at) => providerNode(`p${at}`))

@@ -13,7 +13,10 @@ const MARKET = { providers: 10, slow: 2, slowSpeed: 0.4, jobs: 2, nodes: 3, step
 export const bench: Bench = {
   measurements: [
     {
-      ...{ name: 'placement_replace_slow', unit: '1', goal: 0.9, better: 'less' },
+      name: 'placement_replace_slow',
+      unit: '1',
+      goal: 0.9,
+      better: 'less',
       pick: (seeds) => meanInterval(seeds).value
     }
   ],
@@ -23,7 +26,8 @@ export const bench: Bench = {
       runTraining({ ...MARKET, seed, replaceSlow, hash: sha256 }).meanMs / 60_000
     const parts: number[] = []
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const [kept, replaced] = [minutes(seed, false), minutes(seed, true)]
+      const kept = minutes(seed, false)
+      const replaced = minutes(seed, true)
       report(`seed ${seed}: ${kept.toFixed(1)} min, ${replaced.toFixed(1)} min if slow providers are replaced`)
       parts.push(replaced / kept)
     }

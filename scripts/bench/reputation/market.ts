@@ -253,7 +253,8 @@ class Market {
   }
 
   #begin(number: number, requester: number): number {
-    const [provider, peer] = [this.#peers[number] as Peer, this.#peers[requester] as Peer]
+    const provider = this.#peers[number] as Peer
+    const peer = this.#peers[requester] as Peer
     const { ms, askedAt } = peer.runs.shift() as Run
     // The first half is the beginning of the network, in which nobody has given anything yet.
     if (this.#kernel.now > this.#endMs / 2) {

@@ -112,7 +112,8 @@ class Network {
   #firstMs(kind: Kind, node: number, everyMs: number): number {
     if (kind === 'giver') return everyMs * this.#random.exponential()
     if (kind !== 'newcomer') return 0
-    const [first, count] = [this.#kinds.indexOf('newcomer'), this.#kinds.length - this.#kinds.indexOf('newcomer')]
+    const first = this.#kinds.indexOf('newcomer')
+    const count = this.#kinds.length - this.#kinds.indexOf('newcomer')
     return this.#countsFrom + ((node - first) * this.#endMs) / 2 / count
   }
 

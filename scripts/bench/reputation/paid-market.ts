@@ -11,8 +11,12 @@ import * as rule from '../../../protocol/payment/trust.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import { bidOf, needsOf, ranker } from '../placement/market.ts'
 
-const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
-const [PROVIDERS, REQUESTERS, NEWCOMERS, BIDS] = [60, 40, 8, 10]
+const HOUR_MS = 3_600_000
+const DAY_MS = 86_400_000
+const PROVIDERS = 60
+const REQUESTERS = 40
+const NEWCOMERS = 8
+const BIDS = 10
 const LOAD = 0.4
 const MODEL = 'rtx4090'
 const NEEDS = needsOf('', 0)
@@ -116,7 +120,8 @@ class PaidMarket {
   run(): PaidMarketResult {
     const { seed, meanJobHours } = this.#options
     const workload = new Stream(seed, Purpose.workload)
-    let [id, counted] = [0, 0]
+    let id = 0
+    let counted = 0
     const submit = (): void => {
       const workMs = Math.ceil(meanJobHours * HOUR_MS * exp(workload.normal() - 0.5))
       const requester = workload.below(REQUESTERS)

@@ -6,7 +6,8 @@ import type { Bench, MeasurementSpec } from '../bench.ts'
 import { runReputationMarket, type ReputationMarketResult } from './market.ts'
 
 const SEEDS = 3
-const [LOAD, FULL_LOAD] = [0.7, 0.95]
+const LOAD = 0.7
+const FULL_LOAD = 0.95
 
 const pick = (runs: number[]): number => runs.reduce((sum, value) => sum + value, 0) / runs.length
 const less = (name: string, unit: string, goal: number): MeasurementSpec => ({ name, unit, goal, better: 'less', pick })

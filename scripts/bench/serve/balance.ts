@@ -69,14 +69,16 @@ export const bench: Bench = {
         const asked = questions(seed, gapMs)
         const meanMs = (choose: Balancer): number => serve(asked, SPEEDS, choose).meanMs
         const least = meanMs(leastOutstanding)
-        const [own, best] = [meanMs(ours) / least, meanMs(allKnowing) / least]
+        const own = meanMs(ours) / least
+        const best = meanMs(allKnowing) / least
         runs[name]?.push(own)
         report(
           `one request every ${gapMs} ms: ${own.toFixed(2)}, and ${best.toFixed(2)} with all requests known in advance`
         )
       }
       const talks = conversations(seed)
-      const [two, one] = [serve(talks, [2, 2], ours).keptShare, serve(talks, [4], ours).keptShare]
+      const two = serve(talks, [2, 2], ours).keptShare
+      const one = serve(talks, [4], ours).keptShare
       runs[KEPT]?.push(two / one)
       report(
         `prefix cache hit rate: ${(two * 100).toFixed(0)} % with two engines, ${(one * 100).toFixed(0)} % with one`

@@ -16,15 +16,17 @@ export type BatchOrder = { target: Target } & (
 export type BatchReply = { tookMs: number[] } | { error: string }
 
 const CLIENTS = 50
-/** Answers have from so many words to so many. */
-const [LEAST_WORDS, MOST_WORDS] = [16, 48]
+/** The range of an answer's length. */
+const LEAST_WORDS = 16
+const MOST_WORDS = 48
 /** Until the batch is well under way. */
 const HEAD_START_MS = 4000
 /** After each question, in turns: the person goes on at once, or the batch has the service for itself again. */
 const PAUSES_MS = [500, 6000]
 
 const questionOf = (model: string, at: number) => ({
-  ...{ model, messages: [{ role: 'user' as const, content: `Question ${at}` }] },
+  model,
+  messages: [{ role: 'user' as const, content: `Question ${at}` }],
   max_tokens: LEAST_WORDS + ((at * 7) % (MOST_WORDS - LEAST_WORDS + 1))
 })
 

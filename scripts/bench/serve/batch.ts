@@ -39,7 +39,8 @@ export const bench: Bench = {
         if ('error' in reply) throw new Error(`${order.do}: ${reply.error}`)
         return mean(reply.tookMs)
       }
-      const [overClients, beside]: [number[], number[]] = [[], []]
+      const overClients: number[] = []
+      const beside: number[] = []
       for (let round = 0; round < ROUNDS; round++) {
         const loopMs = await ask({ do: 'clients', prompts: PROMPTS } as BatchOrder)
         const batchMs = await ask({ do: 'batch', prompts: PROMPTS } as BatchOrder)

@@ -25,7 +25,9 @@ export const SERVICE_KINDS: readonly ServiceKind[] = [
     min: 1,
     // For some minutes there are 3 to 10 times as many requests, about every 40 minutes.
     rate: (stream) => {
-      let [isBurst, untilS, factor] = [false, 0, 1]
+      let isBurst = false
+      let untilS = 0
+      let factor = 1
       return (atS) => {
         if (atS >= untilS) {
           isBurst = !isBurst

@@ -34,7 +34,10 @@ async function serve(seed: number, isBeside: boolean): Promise<number> {
   const queue = new FairQueue()
   const over = new AbortController()
   const events = new Set<Event>()
-  let [nowS, free, answers, sumS] = [0, PLACES, 0, 0]
+  let nowS = 0
+  let free = PLACES
+  let answers = 0
+  let sumS = 0
   const after = (waitS: number, run: () => void): void => void events.add({ atS: nowS + waitS, run })
   const take = (): true | undefined => {
     if (free === 0) return undefined
@@ -81,7 +84,8 @@ export const bench: Bench = {
   async run(report) {
     const ratios: number[] = []
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const [aloneS, besideS] = [await serve(seed, false), await serve(seed, true)]
+      const aloneS = await serve(seed, false)
+      const besideS = await serve(seed, true)
       ratios.push(besideS / aloneS)
       report(`latency: ${aloneS.toFixed(2)} s alone, ${besideS.toFixed(2)} s during the batch`)
     }

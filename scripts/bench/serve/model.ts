@@ -87,7 +87,9 @@ export function serve(
     }
   })
   const waiting = new Map<number, Waiting>()
-  let [totalMs, promptTokens, keptTokens] = [0, 0, 0]
+  let totalMs = 0
+  let promptTokens = 0
+  let keptTokens = 0
 
   const begin = (at: number): void => {
     const { request, digests, engine } = waiting.get(at) as Waiting

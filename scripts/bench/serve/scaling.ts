@@ -45,15 +45,21 @@ interface Outcome {
 /** Runs a service for a day. A request waits as long as all replicas that are ready have their target of requests. */
 function serveDay(requests: readonly TimedRequest[], min: number, startS: number, rule: Rule): Outcome {
   const usual = {
-    ...{ range: { min, max: MAX_REPLICAS }, affordable: Infinity, forBatches: 0 },
-    ...{ targetRequests: DEFAULT_TARGET_REQUESTS, idleMs: DEFAULT_IDLE_MS, startMs: startS * 1000 }
+    range: { min, max: MAX_REPLICAS },
+    affordable: Infinity,
+    forBatches: 0,
+    targetRequests: DEFAULT_TARGET_REQUESTS,
+    idleMs: DEFAULT_IDLE_MS,
+    startMs: startS * 1000
   }
   const ends = new Map<number, number>()
   const readyAtS = Array.from({ length: min }, () => 0)
   const outcome: Outcome = { cold: 0, idleS: 0, late: 0, waitedS: 0 }
   let last: Scale = { neededAt: [] }
   let recent: number[] = []
-  let [arrived, begun, running] = [0, 0, 0]
+  let arrived = 0
+  let begun = 0
+  let running = 0
   for (let atS = 0; atS < DAY_S; atS++) {
     running -= ends.get(atS) ?? 0
     if (begun < arrived) outcome.cold += readyAtS.filter((readyS) => readyS === atS).length

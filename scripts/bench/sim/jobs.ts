@@ -59,7 +59,8 @@ export const bench: Bench = {
   ],
   run: (report) => {
     const found = Array.from({ length: RUNS }, (_, index) => {
-      const [quick, whole] = [measure(index + 1, true), measure(index + 1, false)]
+      const quick = measure(index + 1, true)
+      const whole = measure(index + 1, false)
       if (quick.trace !== whole.trace)
         throw new Error(`seed ${index + 1}: trace ${quick.trace} differs from ${whole.trace}`)
       const hours = MEASURED_MS / HOUR_MS / quick.seconds

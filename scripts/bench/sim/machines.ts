@@ -89,7 +89,8 @@ function measure(): Found {
     // again.
     const began = seed === 1 ? heap() : 0
     run.advance(WARM_MS)
-    const [events, transitions] = [run.events, part.transitions]
+    const events = run.events
+    const transitions = part.transitions
     // The reference loop runs between the seeds, so that a busy machine slows down both.
     const rate = loopsPerSecond()
     const cpu = process.cpuUsage()

@@ -104,7 +104,8 @@ interface Start {
 
 /** Measures starts with and without Swarm in turns. A first pair only warms caches and does not count. */
 async function starts(world: BenchTestnet, dir: string, bare: BaselineRanks, report: (line: string) => void) {
-  const [ours, theirs]: [Start[], Start[]] = [[], []]
+  const ours: Start[] = []
+  const theirs: Start[] = []
   for (let run = 0; run <= STARTS; run++) {
     await waitUntilIdle(world)
     const own = await swarmStart(world, dir)

@@ -55,7 +55,8 @@ export const bench: Bench = {
         const order = round % 2 === 0 ? [true, false] : [false, true]
         const steps = new Map<boolean, number>()
         for (const isSaved of order) steps.set(isSaved, await meanStep(world, workDir, isSaved))
-        const [saved = Number.NaN, plain = Number.NaN] = [steps.get(true), steps.get(false)]
+        const saved = steps.get(true) ?? Number.NaN
+        const plain = steps.get(false) ?? Number.NaN
         ratios.push(saved / plain)
         report(
           `round ${round} of ${ROUNDS}: a step takes ${(saved * 1000).toFixed(1)} ms, without checkpoint copies ${(plain * 1000).toFixed(1)} ms`

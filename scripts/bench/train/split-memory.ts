@@ -4,8 +4,14 @@ import { openRanks, type Tuned, TuningLab } from '../../../testnet/tuning/lab.ts
 import type { Bench } from '../bench.ts'
 
 const SMOLLM2_135M = {
-  ...{ vocab_size: 49_152, hidden_size: 576, intermediate_size: 1536, num_hidden_layers: 30 },
-  ...{ num_attention_heads: 9, num_key_value_heads: 3, head_dim: 64, tie_word_embeddings: true }
+  vocab_size: 49_152,
+  hidden_size: 576,
+  intermediate_size: 1536,
+  num_hidden_layers: 30,
+  num_attention_heads: 9,
+  num_key_value_heads: 3,
+  head_dim: 64,
+  tie_word_embeddings: true
 }
 /** In proportion to GPUs of 24, 16 and 12 GB. */
 const LAYERS = [14, 9, 7]

@@ -33,13 +33,16 @@ export const bench: Bench = {
   ],
   missing: async () => siteMissing()[0] ?? ((await hasKernelWireguard()) ? 'a kernel without WireGuard' : undefined),
   run: async (report) => {
-    const [users, roots] = [new Site(), new Site()]
+    const users = new Site()
+    const roots = new Site()
     try {
       const user = await startPair((name) => users.user(name, { env: { SWARM_SANDBOX: 'process' } }))
       const root = await startPair((name) => roots.root(name, { env: { SWARM_MESH: 'wireguard' } }))
-      const [times, ratios]: [number[], number[]] = [[], []]
+      const times: number[] = []
+      const ratios: number[] = []
       for (let round = 1; round <= ROUNDS; round++) {
-        const [streams, wireguard] = [await allReduceMs(user), await allReduceMs(root)]
+        const streams = await allReduceMs(user)
+        const wireguard = await allReduceMs(root)
         report(`round ${round} of ${ROUNDS}: streams ${streams.toFixed(1)} ms, wireguard-go ${wireguard.toFixed(1)} ms`)
         times.push(streams)
         ratios.push(streams / wireguard)
@@ -53,7 +56,8 @@ export const bench: Bench = {
 
 /** Starts two providers, and returns the one that submits the jobs. */
 async function startPair(make: (name: string) => Promise<TestMachine>): Promise<TestMachine> {
-  const [first, second] = [await make('first'), await make('second')]
+  const first = await make('first')
+  const second = await make('second')
   await first.start()
   await second.start()
   await second.invite(first)

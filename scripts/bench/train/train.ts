@@ -111,7 +111,8 @@ class Watch {
     this.job ||= /\bj-[0-9a-f]{16}\b/.exec(line)?.[0] ?? ''
     const [, epochText = '', workersText = ''] = /epoch (\d+) .* (\d+) workers/.exec(line) ?? []
     if (epochText === '') return
-    const [epoch, workers] = [Number(epochText), Number(workersText)]
+    const epoch = Number(epochText)
+    const workers = Number(workersText)
     if (this.#killed !== undefined) this.#after(epoch, workers)
     else if (epoch >= KILL_AFTER && workers === 2 && !this.#killing) void this.#kill()
     this.#last = Math.max(this.#last, epoch)

@@ -59,7 +59,8 @@ export const bench: Bench = {
     for (let seed = 0; seed < SEEDS; seed++) {
       const asha = await study(seed, { name: 'tpe', asha: true }, python)
       const random = await study(seed, { name: 'random', asha: false }, python)
-      const [found, byChance] = [best(asha, seed), best(random, seed)]
+      const found = best(asha, seed)
+      const byChance = best(random, seed)
       differences.push(found - byChance)
       // Without ASHA every trial does all of its steps.
       const whole = TRIALS * MAX_STEP
@@ -97,7 +98,8 @@ function worldOf(seed: number, noise = NOISE): StudyWorld {
     maxStep: MAX_STEP,
     stepMs: SPEEDS,
     curve(params, step, trial) {
-      const [rate, decay] = [-Math.log10(Number(params['rate'])), -Math.log10(Number(params['decay']))]
+      const rate = -Math.log10(Number(params['rate']))
+      const decay = -Math.log10(Number(params['decay']))
       const far =
         0.12 * (rate - at.rate) ** 2 +
         0.04 * (decay - at.decay) ** 2 +

@@ -23,7 +23,8 @@ function saveCorpus({ at }: Reader, folder: string): void {
 
 async function startBucket(reader: Reader): Promise<void> {
   const { t, stage, at } = reader
-  const [folder, config] = [join(at().home, 'lab'), join(at().home, 'aws-config')]
+  const folder = join(at().home, 'lab')
+  const config = join(at().home, 'aws-config')
   saveCorpus(reader, join(folder, 'corpus'))
   for (const server of await startServers({ nodes: [stage.requester] }, '_seaweed-main.ts', folder, config))
     t.teardown(async () => {

@@ -29,8 +29,10 @@ export interface CompareFlags {
  */
 export function compareRuns(a: string, b: string, flags: CompareFlags): Promise<void> {
   return runAction(flags.json, async ({ out, err, json }) => {
-    const [first, second] = [readSummary(a), readSummary(b)]
-    const [left, right] = [first.content, second.content]
+    const first = readSummary(a)
+    const second = readSummary(b)
+    const left = first.content
+    const right = second.content
     const chosen = pairs(left, right, flags)
     const found = chosen.map(([x, y]) => compareCells(cellOf(left, x, a), cellOf(right, y, b)))
     for (const [path, { partial }] of [[a, left] as const, [b, right] as const])
@@ -65,7 +67,8 @@ export function compareRuns(a: string, b: string, flags: CompareFlags): Promise<
  * alone.
  */
 function confounders(a: string, b: string, chosen: ReadonlyArray<[number, number]>): string[] {
-  const [left, right] = [readManifestBeside(a), readManifestBeside(b)]
+  const left = readManifestBeside(a)
+  const right = readManifestBeside(b)
   if (left === undefined || right === undefined) return []
   const differ = (of: (manifest: Manifest, cell: number) => unknown): boolean =>
     chosen.some(([x, y]) => !isDeepStrictEqual(of(left, x), of(right, y)))

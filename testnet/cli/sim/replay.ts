@@ -36,7 +36,8 @@ export function replayRun(path: string, flags: ReplayFlags): Promise<void> {
     const { scenario } = resolveScenario(cell.file, file.read.folder, fieldPath)
     const nodes = nodeCount(scenario)
     if (flags.node >= nodes) throw new UsageError(`--node: ${flags.node} is not accepted; use 0 to ${nodes - 1}`)
-    const [fromMs, untilMs] = [time('--from', flags.from, 0), time('--until', flags.until, durationMs(scenario))]
+    const fromMs = time('--from', flags.from, 0)
+    const untilMs = time('--until', flags.until, durationMs(scenario))
     const entries: TraceEntry[] = []
     let left = 0
     const onEntry = (entry: TraceEntry): void => {

@@ -8,7 +8,8 @@ const LIMIT_MINUTES = 20
 
 /** A job that can move is accepted only while ten minutes remain, so the test skips them on the nodes' wall clocks. */
 function skippingClock(folder: string) {
-  const [module, offset] = [join(folder, 'clock.cjs'), join(folder, 'offset')]
+  const module = join(folder, 'clock.cjs')
+  const offset = join(folder, 'offset')
   const source = `const { now } = Date, { readFileSync } = require('node:fs')
     Date.now = () => now() + Number(readFileSync('${offset}', 'utf8'))`
   const skip = (minutes: number): void => {

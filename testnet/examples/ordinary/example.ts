@@ -6,7 +6,8 @@ import { ONE_PROVIDER, type Script, TWO_PROVIDERS } from './scripts.ts'
 const RUN = ['run', '--working-dir', 'scripts', '--memory', '2GB']
 
 /** As in `long_trainer.py`. */
-const [STEPS, CHECKPOINT_EVERY] = [120, 20]
+const STEPS = 120
+const CHECKPOINT_EVERY = 20
 
 /** Ends the name of a step that runs on two providers. */
 const ON_TWO = '-on-two'

@@ -39,7 +39,8 @@ export const example: Example = {
           workers[0] === 2 && workers.at(-1) === 1,
           workers.join(' ')
         )
-        const [first, last] = [history[0]?.loss ?? 0, history.at(-1)?.loss ?? 1]
+        const first = history[0]?.loss ?? 0
+        const last = history.at(-1)?.loss ?? 1
         expect('the loss fell', last < first / 5, `from ${first} to ${last}`)
         expect('the last checkpoint was downloaded', find('state.pt').length === 1)
         const reported = events.findLast(({ event }) => event === 'job:progress')

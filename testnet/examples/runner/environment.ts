@@ -35,7 +35,8 @@ export async function buildEnvironment(
   signal: AbortSignal = new AbortController().signal,
   withoutRay = false
 ): Promise<string> {
-  const [text, folder] = [await readFile(file, 'utf8'), dirname(file)]
+  const text = await readFile(file, 'utf8')
+  const folder = dirname(file)
   const programs = withoutRay ? [] : await Array.fromAsync(glob('**/*.py', { cwd: folder }))
   const marked = await Promise.all(programs.map(async (name) => await textFor(text, folder, ['python', name])))
   return await build([text, ...marked], onProgress, signal, withoutRay)

@@ -60,7 +60,9 @@ test('an example that needs more memory than is free says so and starts nothing'
   const report = await runExample({
     name: 'train',
     example: { ...example, needsMib: 1e9 },
-    ...{ folder: dir, dir: join(dir, 'run'), output: join(dir, 'output') },
+    folder: dir,
+    dir: join(dir, 'run'),
+    output: join(dir, 'output'),
     onEvent: () => {}
   })
   t.false(report.ok)

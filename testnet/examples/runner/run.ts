@@ -165,7 +165,11 @@ class ExampleRun {
     const env = typeof step.env === 'function' ? await step.env(network) : (step.env ?? {})
     const ended = await this.#runUntil(step, network, async (interrupt) => {
       const options = {
-        ...{ node: network.requester, cwd: folder, env, signal, interrupt },
+        node: network.requester,
+        cwd: folder,
+        env,
+        signal,
+        interrupt,
         timeoutMs: step.timeoutMs ?? DEFAULT_TIMEOUT_MS,
         onLine: (text: string, stream: 'stdout' | 'stderr') => {
           faults.line(text)
@@ -199,7 +203,8 @@ class ExampleRun {
     run: (interrupt: AbortSignal) => Promise<CommandEnd>
   ): Promise<CommandEnd> {
     const { onEvent } = this.#options
-    const [interrupt, ended] = [new AbortController(), new AbortController()]
+    const interrupt = new AbortController()
+    const ended = new AbortController()
     const say = (text: string): void => onEvent({ kind: 'fault', text })
     let failure: Error | undefined
     const beside = until?.({ network, say, signal: ended.signal })

@@ -76,7 +76,9 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     )
   )
   const asked = requests.flatMap(({ visitor, askedAt, firstWordAt = Infinity, endedAt, error }) => {
-    const [from, first, to] = [askedAt * 1000, Math.min(firstWordAt, endedAt) * 1000, endedAt * 1000]
+    const from = askedAt * 1000
+    const first = Math.min(firstWordAt, endedAt) * 1000
+    const to = endedAt * 1000
     const top = requestsTop + visitors.indexOf(visitor) * LANE
     const colour = error === '' ? COLOURS.writing : COLOURS.lost
     return [
@@ -133,8 +135,13 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     ...times,
     label(at(lostAt) + 5, waitsTop - 12, 'killed', { class: 'name', fill: COLOURS.lost }),
     element('line', {
-      ...{ x1: at(lostAt), x2: at(lostAt), y1: replicasTop - 6, y2: bottom },
-      ...{ stroke: COLOURS.lost, 'stroke-width': 1.5, 'stroke-dasharray': '4 3' }
+      x1: at(lostAt),
+      x2: at(lostAt),
+      y1: replicasTop - 6,
+      y2: bottom,
+      stroke: COLOURS.lost,
+      'stroke-width': 1.5,
+      'stroke-dasharray': '4 3'
     })
   )
 }

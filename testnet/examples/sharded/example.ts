@@ -45,7 +45,8 @@ export const example: Example = {
           stages.length === 2 && stages.every(({ mib }) => mib < CAP_MIB)
         )
         const { loss = [] } = stages.find(({ stage }) => stage === 1) ?? {}
-        const [first = 0, last = 0] = [loss[0], loss.at(-1)]
+        const first = loss[0] ?? 0
+        const last = loss.at(-1) ?? 0
         expect('the loss fell', last < first, `from ${first} to ${last}`)
       }
     }

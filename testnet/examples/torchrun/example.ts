@@ -25,7 +25,8 @@ export const example: Example = {
         expect('two processes formed one process group', ranks.length === 2 && ranks.every(({ world }) => world === 2))
         expect('they end with the same weights', new Set(ranks.map(({ weights }) => weights)).size === 1)
         const { loss = [] } = ranks[0] ?? {}
-        const [first = 0, last = 0] = [loss[0], loss.at(-1)]
+        const first = loss[0] ?? 0
+        const last = loss.at(-1) ?? 0
         expect('the loss fell', last < first * 0.7, `from ${first} to ${last}`)
         expect('the model was downloaded from rank 0', find('model.pt').length === 1)
         const providers = new Set([...stdout.matchAll(/^\[(.+?)\] +rank \d of 2/gm)].map(([, provider]) => provider))

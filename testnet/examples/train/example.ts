@@ -10,7 +10,8 @@ export const example: Example = {
       args: ['run', '--nodes', '2', '--cpus', '1', '--memory', '1GB', '--', 'python', 'train.py'],
       check: ({ json, find }, expect) => {
         const { loss, providers } = json('history.json') as { loss: number[]; providers: string[] }
-        const [first = 0, last = 0] = [loss[0], loss.at(-1)]
+        const first = loss[0] ?? 0
+        const last = loss.at(-1) ?? 0
         expect('the loss fell', last < first, `from ${first} to ${last}`)
         expect('two providers computed', new Set(providers).size === 2, providers.join(', '))
         expect('the weights were downloaded', find('weights.npy').length === 1)

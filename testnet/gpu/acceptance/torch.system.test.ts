@@ -71,7 +71,8 @@ async function runOnTwo<T>(
   const index = indexOf(await torchWheels())
   const start = async (at: 0 | 1): Promise<TestMachine> =>
     await (await site.root(`${name}-${at}`, { env: { ...index, ...providerSettings(at) } })).start()
-  const [first, second] = [await start(0), await start(1)]
+  const first = await start(0)
+  const second = await start(1)
   await second.invite(first)
   const job = await runJob<T>(t, first, ...TWO_NODES, ...args)
   await Promise.all([first.ok('stop', '--force'), second.ok('stop', '--force')])

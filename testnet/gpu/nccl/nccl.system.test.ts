@@ -19,7 +19,8 @@ test('[needs root, namespaces, gcc, x86-64] NCCL mock: libnccl connects two prov
   const site = siteOf(t)
   const wheels = await downloadWheels(await readFile(join(import.meta.dirname, 'requirements.txt'), 'utf8'))
   const env = { ...indexOf(wheels), SWARM_MESH: 'streams' }
-  const [desk, cluster] = [await site.root('desk', { env }), await site.root('cluster', { env })]
+  const desk = await site.root('desk', { env })
+  const cluster = await site.root('cluster', { env })
   const { project } = cluster.place
   await cp(import.meta.dirname, project, { recursive: true })
   await output(cluster.command(['gcc', '-shared', '-fPIC', `-Wl,-soname,${NVML}`, 'runtime.c', '-o', NVML]))

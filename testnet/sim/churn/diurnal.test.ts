@@ -26,14 +26,17 @@ test('the clock of sessions gains nothing over a day, runs at 1 + depth sin, and
 
 test('exponential sessions end in proportion to 1 + depth sin, from the first day on', (t) => {
   t.log(`seed ${seed}`)
-  const [nodes, days, depth] = [4000, 3, 0.6]
+  const nodes = 4000
+  const days = 3
+  const depth = 0.6
   const model = plainModel(exponential(4 * HOUR_MS), exponential(2 * HOUR_MS))
   const diurnal = { periodMs: DAY_MS, depth }
   const drawn = underWave(model.classes[0] as ChurnClass, new Wave(diurnal)).on?.mean ?? 0
   const { online, events } = makeSchedule({ model, nodes, durationMs: days * DAY_MS, seed, diurnal })
   const ends = new Float64Array(days * 24)
   const hours = new Float64Array(days * 24)
-  let [now, at] = [online.length, 0]
+  let now = online.length
+  let at = 0
   const pass = (until: number): void => {
     for (; at < until; ) {
       const hour = Math.floor(at / HOUR_MS)
@@ -61,13 +64,15 @@ test('exponential sessions end in proportion to 1 + depth sin, from the first da
   }
   // The same hour of each day has as many nodes online, because the run begins within the wave.
   for (const hour of [0, 6, 12, 18]) {
-    const [first = 0, last = 0] = [hours[hour], hours[hour + 48]]
+    const first = hours[hour] ?? 0
+    const last = hours[hour + 48] ?? 0
     t.true(Math.abs(first - last) / nodes < 0.04, `${first} and ${last} online at ${hour} h`)
   }
 })
 
 test('on average over a day as many nodes are online as without the wave', (t) => {
-  const [nodes, days] = [1000, 4]
+  const nodes = 1000
+  const days = 4
   const even = plainModel(exponential(2 * HOUR_MS), exponential(2 * HOUR_MS))
   const seldom = plainModel(exponential(HOUR_MS), exponential(3 * HOUR_MS))
   for (const model of [even, seldom]) {

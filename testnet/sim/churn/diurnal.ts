@@ -88,7 +88,10 @@ const correctedClasses = new WeakMap<ChurnClass, Map<string, ChurnClass>>()
 function stretchFactor(on: Distribution, off: Distribution, wave: Wave): number {
   const stream = new Stream(0, Purpose.churn)
   const dayOf = (atMs: number): number => Math.floor(atMs / wave.periodMs)
-  let [at, day, drawn, lasted] = [0, 0, 0, 0]
+  let at = 0
+  let day = 0
+  let drawn = 0
+  let lasted = 0
   for (let count = 0; count < SESSIONS || dayOf(at) === day; count++) {
     day = dayOf(at)
     const length = on.sample(stream)

@@ -36,7 +36,8 @@ for (const model of Object.values(CHURN_MODELS)) {
 }
 
 test('a distribution without a finite mean is refused', (t) => {
-  const [on, off] = [lognormal(HOUR_MS, 40), exponential(HOUR_MS)]
+  const on = lognormal(HOUR_MS, 40)
+  const off = exponential(HOUR_MS)
   for (const pair of [[on, off] as const, [off, on] as const])
     t.throws(() => plainModel(...pair), {
       instanceOf: RangeError,
@@ -95,7 +96,8 @@ test('one in ten returning nodes of the churny class has a new identity', (t) =>
   const model = CHURN_MODELS['ipfs-2022'] as ChurnModel
   const { events } = makeSchedule({ model, nodes: 3000, durationMs: 5 * DAY_MS, seed })
   const last = new Map<number, number>()
-  let [returns, rotations] = [0, 0]
+  let returns = 0
+  let rotations = 0
   for (const { node, event, identity } of events) {
     if (event !== ChurnKind.up) continue
     const before = last.get(node)

@@ -74,7 +74,8 @@ const SHORT = 0.757
  */
 export function throughMeanAndMedian(mean: number, median: number, first = SHORT): Distribution {
   const make = (short: number): Distribution => hyperexponential(first, short, (mean - first * short) / (1 - first))
-  let [low, high] = [mean * 1e-6, mean]
+  let low = mean * 1e-6
+  let high = mean
   // A longer short phase raises the median.
   for (let i = 0; i < 60; i++) {
     const short = (low + high) / 2

@@ -109,13 +109,11 @@ function columnsOf(file: string, heading: Row, below?: Row): Columns {
     const text = cells[at] ?? ''
     return { at: at + shift, heading: text, unitMs: unitOf(wordsOf(text)) }
   }
-  const [node, start, end, duration, state] = [
-    find('node'),
-    find('start'),
-    find('end'),
-    find('duration'),
-    find('state')
-  ]
+  const node = find('node')
+  const start = find('start')
+  const end = find('end')
+  const duration = find('duration')
+  const state = find('state')
   if (node === undefined || start === undefined || (end === undefined && duration === undefined))
     throw unknownColumns(file, heading)
   return { node, start, end, duration: end === undefined ? duration : undefined, state }

@@ -89,7 +89,8 @@ function readInterval(file: string, { line, cells }: Row, columns: Columns): Ope
     if (cell !== undefined) return cell
     throw new TraceError(file, line, `it has ${cells.length} columns; a line is node,start,end with times in seconds`)
   }
-  const [node, typed] = [cellOf(nodeColumn), cellOf(state)]
+  const node = cellOf(nodeColumn)
+  const typed = cellOf(state)
   const [from, to] = timesOf(file, line, columns, cellOf)
   if (node === '')
     throw new TraceError(file, line, 'the node has no name; a line is node,start,end with times in seconds')
@@ -104,7 +105,8 @@ function timesOf(
   { start, end, duration }: Columns,
   cellOf: (column: { at: number } | undefined) => string
 ): [from: number | undefined, to: number | undefined] {
-  const [first, second] = [cellOf(start), cellOf(end ?? duration)]
+  const first = cellOf(start)
+  const second = cellOf(end ?? duration)
   const from = momentMs(first, start.unitMs)
   const isOpen = isUnknown(second)
   // It may be a sum, or a node that never came. Without this, it would be online all the time.
@@ -139,7 +141,8 @@ function plus(from: number | undefined, duration: string, unitMs = 1_000): numbe
 
 /** Lets nodes without a start or an end be there from the trace's first moment on, or until its last. */
 function withoutOpenEnds(file: string, intervals: readonly OpenInterval[]): StateInterval[] {
-  let [first, last] = [Infinity, -Infinity]
+  let first = Infinity
+  let last = -Infinity
   for (const { from, to, line } of intervals)
     for (const moment of [from, to]) {
       if (moment === undefined) continue
@@ -181,7 +184,8 @@ function refuseGaps(file: string, all: readonly StateInterval[]): void {
 
 /** The times between failures. Every node's life begins and ends with the file's first and last moment. */
 function betweenFailures(file: string, failures: readonly StateInterval[]): Interval[] {
-  const [first, last] = [firstOf(failures), lastOf(failures)]
+  const first = firstOf(failures)
+  const last = lastOf(failures)
   const before = new Map<string, StateInterval>()
   const online: Interval[] = []
   for (const failure of failures) {

@@ -81,7 +81,8 @@ test('IDONTWANT avoids copies of large messages only', (t) => {
       idontwants: counts.idontwants - before.idontwants
     }
   }
-  const [small, large] = [copies(511), copies(512)]
+  const small = copies(511)
+  const large = copies(512)
   t.deepEqual([small.avoided, small.idontwants], [0, 0])
   t.true(large.idontwants > 800)
   t.true(large.avoided > 50 && large.copies < small.copies, JSON.stringify({ small, large }))
@@ -156,7 +157,8 @@ test('pings notice a partition and close connections, and refreshes of the DHT c
 
 test('only subscribers of a topic get its messages, but any node can publish', (t) => {
   const net = new TestGossip({ nodes: 60, seed, gossip: { floodPublish: false } })
-  const [even, odd] = [net.model.topic('even'), net.model.topic('odd')]
+  const even = net.model.topic('even')
+  const odd = net.model.topic('odd')
   for (let node = 0; node < 60; node++) net.model.subscribe(node, node % 2 === 0 ? even : odd)
   net.model.since.fill(-Infinity)
   net.model.start()

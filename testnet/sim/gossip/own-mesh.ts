@@ -27,7 +27,9 @@ export class OwnMeshManager extends MeshManager {
     }
     const view: MeshView = {
       node,
-      ...{ d: options.d, dLow: options.dLow, dHigh: options.dHigh },
+      d: options.d,
+      dLow: options.dLow,
+      dHigh: options.dHigh,
       mesh: mesh.map(peerAt),
       others: others.map(peerAt),
       shuffled(items) {

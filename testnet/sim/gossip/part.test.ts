@@ -47,7 +47,8 @@ test('without loss every message reaches all nodes, and the counts are consisten
   t.is(metrics.counted('gossip_iwants'), iwants)
   t.is(metrics.counted('gossip_control_bytes'), controlBytes)
   // Each hop takes 50 ms, so the latency is 50 times the hops, except for messages that came through IHAVE.
-  const [latency, hops] = [metrics.sampled('gossip_latency'), metrics.sampled('gossip_hops')]
+  const latency = metrics.sampled('gossip_latency')
+  const hops = metrics.sampled('gossip_hops')
   t.true(latency.filter((ms, i) => ms === 50 * (hops[i] as number)).length > 0.98 * latency.length)
   t.true(Math.max(...hops) <= 6)
   t.true(mean(metrics.sampled('mesh_degree')) > 5 && mean(metrics.sampled('mesh_degree')) < 9)
@@ -177,11 +178,9 @@ test('with silent mesh peers, messages still reach nearly all nodes through IHAV
   const reach = ({ world }: Ran): number =>
     world.metrics.counted('gossip_delivered') / world.metrics.counted('gossip_expected')
   const last = ({ world }: Ran): number => quantile(world.metrics.sampled('gossip_latency'), 0.9)
-  const [control, silent, silentBare] = [
-    run({ scenario }),
-    run({ scenario, adversaries }),
-    run({ scenario: bare, adversaries })
-  ]
+  const control = run({ scenario })
+  const silent = run({ scenario, adversaries })
+  const silentBare = run({ scenario: bare, adversaries })
   t.is(reach(control), 1)
   t.deepEqual(control.world.metrics.sampled('mesh_adversarial'), [])
   t.true(Math.abs(mean(silent.world.metrics.sampled('mesh_adversarial')) - 0.7) < 0.05)

@@ -207,7 +207,8 @@ class ScriptReader {
     }
     const others = this.#gossip
     if (others !== undefined && JSON.stringify(others) !== JSON.stringify(own)) {
-      const [a, b] = [JSON.stringify(others), JSON.stringify(own)]
+      const a = JSON.stringify(others)
+      const b = JSON.stringify(own)
       throw new InteropError(`${where}: node ${node} has ${b}, others have ${a}; the model has one set for all nodes`)
     }
     this.#gossip = own as Partial<GossipOptions>

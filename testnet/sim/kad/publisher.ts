@@ -278,7 +278,11 @@ export class Publisher {
   #probe(): void {
     const { metrics, kernel } = this.#world
     const { peers, options } = this.#network
-    let [published, active, keeping, inDegree, available] = [0, 0, 0, 0, 0]
+    let published = 0
+    let active = 0
+    let keeping = 0
+    let inDegree = 0
+    let available = 0
     for (let record = 0; record < this.book.count; record++) {
       if (this.book.publishedMs[record] === -1) continue
       published++

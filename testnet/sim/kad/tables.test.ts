@@ -105,7 +105,8 @@ test('buckets can have more places than k, and only full ones remove recently de
       expected.sort((a, b) => a - b)
     )
   }
-  const [first, open] = [tables.entry(0, 0, 23), entries(0).at(-1) as number]
+  const first = tables.entry(0, 0, 23)
+  const open = entries(0).at(-1) as number
   t.is(tables.size(0, 0), 24)
   peers.set(first, false, 10)
   peers.set(open, false, 10)

@@ -195,7 +195,8 @@ export class HolderDirectory implements Directory {
     }
     const roundMs = asks - now + world.latency.delayMs(holder, node)
     const pages = Math.floor((LOOKUP_LIMIT_MS - walkMs) / roundMs)
-    let [seen, fitting] = [0, 0]
+    let seen = 0
+    let fitting = 0
     for (const key of keys) {
       const table = this.#keys.table(key, holder)
       table.expire(now)

@@ -24,6 +24,7 @@ test('requesters learn from reports which providers are fast', (t) => {
     const times = world.metrics.sampled('job_time')
     return times.reduce((sum, ms) => sum + ms, 0) / times.length
   }
-  const [learned, blind] = [meanMs(true), meanMs(false)]
+  const learned = meanMs(true)
+  const blind = meanMs(false)
   t.true(learned < 0.7 * blind, `${learned} ms with what was learned, ${blind} ms without`)
 })

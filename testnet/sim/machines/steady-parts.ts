@@ -139,7 +139,8 @@ export class SteadyLease {
 
   /** Whether the provider neither wants to be left nor has anybody queued. */
   #isIdleBesides(): boolean {
-    const [settings, queue] = [this.#settings, this.#queue]
+    const settings = this.#settings
+    const queue = this.#queue
     if (settings === undefined || settings.leaving === true || settings.leasesEndAt !== undefined) return false
     return (
       queue === undefined ||

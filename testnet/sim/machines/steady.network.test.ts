@@ -49,7 +49,8 @@ for (const calls of [false, true])
       made.advance(30 * MINUTE)
       return { result: made.finish(), transitions: part.transitions }
     }
-    const [quick, whole] = [run(true), run(false)]
+    const quick = run(true)
+    const whole = run(false)
     t.is(quick.result.traceHash, whole.result.traceHash)
     t.deepEqual(quick.result.metrics, whole.result.metrics)
     t.deepEqual(quick.result.ends, whole.result.ends)

@@ -59,7 +59,8 @@ test('reused memory does not mix up timers', (t) => {
 
 test('a pool returns its objects by number and reuses numbers', (t) => {
   const pool = new Pool<string>()
-  const [a, b] = [pool.put('a'), pool.put('b')]
+  const a = pool.put('a')
+  const b = pool.put('b')
   t.is(pool.take(a), 'a')
   t.is(pool.put('c'), a)
   t.is(pool.get(b), 'b')
@@ -69,7 +70,8 @@ test('a pool returns its objects by number and reuses numbers', (t) => {
 test('forks differ by label and by transition, and the same seed gives the same forks', (t) => {
   const draws = (): number[] => {
     const rng = new SimRng(1, 2, 3)
-    const [one, two] = [rng.fork('requester'), rng.fork('provider')]
+    const one = rng.fork('requester')
+    const two = rng.fork('provider')
     return [one.uint32(), two.uint32(), rng.fork('provider').uint32(), one.below(10), one.bytes(2)[1] as number]
   }
   t.deepEqual(draws(), draws())

@@ -148,7 +148,8 @@ function equilibrium(mean: number, cdf: (x: number) => number): { x: Float64Arra
   }
   const share = new Float64Array(xs.length)
   for (let i = 1; i < xs.length; i++) {
-    const [from = 0, to = 0] = [xs[i - 1], xs[i]]
+    const from = xs[i - 1] ?? 0
+    const to = xs[i] ?? 0
     const middle = (from + to) / 2
     // Simpson's rule over the survival function.
     const area = ((to - from) / 6) * (2 + 4 - cdf(from) - 4 * cdf(middle) - cdf(to))

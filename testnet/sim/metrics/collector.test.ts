@@ -46,7 +46,8 @@ test('a series has the mean of each bucket, without empty buckets', (t) => {
 
 test('a bucket begins with the measured phase, however long the run lasted before', (t) => {
   const now = { ms: 0 }
-  const [begin, end] = [1_445 * 60_000, 1_448 * 60_000]
+  const begin = 1_445 * 60_000
+  const end = 1_448 * 60_000
   const collector = new Collector(end, () => now.ms)
   for (now.ms = begin - 60_000; now.ms < end; now.ms += 1_000) {
     if (now.ms === begin) collector.isMeasuring = true

@@ -19,7 +19,8 @@ function textOf(isTest: boolean, without = ''): string {
 test('every metric is recorded somewhere and tested somewhere', (t) => {
   const code = textOf(false)
   // Recorded metrics must be tested where they are recorded. Ratios may also be tested by the collector's test.
-  const [tests, made] = [textOf(true, 'metrics/collector.test.ts'), textOf(true)]
+  const tests = textOf(true, 'metrics/collector.test.ts')
+  const made = textOf(true)
   for (const [name, { kind }] of Object.entries(METRICS)) {
     const isMade = kind === 'ratio' || kind === 'fairness'
     t.true(isMade || new RegExp(`['\`]${name}['\`/]`).test(code), `${name}: it is never recorded`)

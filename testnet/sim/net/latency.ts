@@ -86,7 +86,9 @@ export function coordinateLatency(
   jitter = 0.1
 ): Latency {
   const at = (part: 0 | 1 | 2): Float64Array => Float64Array.from(sites, (site) => (points[site] as Coordinates)[part])
-  const [x, y, height] = [at(0), at(1), at(2)]
+  const x = at(0)
+  const y = at(1)
+  const height = at(2)
   const jitters = new Jitter(x.length, seed, jitter)
   return {
     name: `coordinates of ${points.length} points (jitter ${jitter})`,

@@ -48,7 +48,8 @@ test('a mass leave takes the given part of the nodes at the given time, in the g
     ...Array(4).fill('5700 resume')
   ])
   t.deepEqual(timeline(leaving('hang', 0.1).events), Array(4).fill('5000 hang'))
-  const [few, many] = [nodesOf(leaving('leave', 0.1).events), nodesOf(leaving('leave', 0.5).events)]
+  const few = nodesOf(leaving('leave', 0.1).events)
+  const many = nodesOf(leaving('leave', 0.5).events)
   t.true(
     few.every((node) => many.includes(node)),
     'a larger part includes the nodes of a smaller one'
@@ -190,7 +191,8 @@ test('each run of a trace has a window of its own, drawn by its seed, and traces
       { length: 200 },
       (_, hour) => `${hour % 2 === 0 ? 'a' : 'b'},${first + hour * 3600},${first + (hour + 1) * 3600}`
     ).join('\n')
-  const [one, other] = [readTrace('one.csv', rows(0)), readTrace('other.csv', rows(7_000_000))]
+  const one = readTrace('one.csv', rows(0))
+  const other = readTrace('other.csv', rows(7_000_000))
   const run = (own: number, schedules = [one], measureMs = phases.measureMs): Schedule =>
     scheduleOf(
       calm([], {

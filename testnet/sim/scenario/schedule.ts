@@ -141,9 +141,11 @@ function ownLives(scenario: Scenario, seed: number, churn: ChurnModule, crowd: R
 
 function spansOf(own: Iterable<Session>, node: number, endMs: number): Span[] {
   const spans: Span[] = []
-  let [before, identity] = [0, 0]
+  let before = 0
+  let identity = 0
   for (const { fromMs, toMs, end = 'crash', rotates = false } of own) {
-    const [from, to] = [Math.round(fromMs), Math.round(Math.min(toMs, endMs))]
+    const from = Math.round(fromMs)
+    const to = Math.round(Math.min(toMs, endMs))
     if (from >= endMs) break
     if (!(from >= before && to > from))
       throw new ScheduleError(

@@ -53,7 +53,8 @@ export const churnChecks: readonly Check[] = [
     run: (seed) => {
       const lengths = churnySessions(seed)
       const share = (hours: number): number => lengths.filter((ms) => ms <= hours * HOUR_MS).length / lengths.length
-      const [two, eight] = [share(2), share(8)]
+      const two = share(2)
+      const eight = share(8)
       return {
         ours: `${digits(two)}, ${digits(eight)} of ${lengths.length} sessions`,
         pass: near(two, 0.5, 0.02) && near(eight, 0.8, 0.02)
@@ -78,7 +79,8 @@ export const churnChecks: readonly Check[] = [
         }
         return alive / trials
       }
-      const [twenty, fifteen] = [found(20), found(15)]
+      const twenty = found(20)
+      const fifteen = found(15)
       return {
         ours: `${digits(twenty)}, ${digits(fifteen)}`,
         pass: near(twenty, 0.878, 0.01) && near(fifteen, 0.794, 0.01)

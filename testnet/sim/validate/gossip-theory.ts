@@ -133,7 +133,8 @@ export const gossipTheoryChecks: readonly Check[] = [
         const links = new AccessLinks(Array.from({ length: peers + 1 }, () => rate))
         return Math.max(...Array.from({ length: peers }, (_, i) => links.send(0, i + 1, 1_000_000, 0, 100)))
       }
-      const [one, six] = [last(1), last(6)]
+      const one = last(1)
+      const six = last(6)
       return { ours: `${digits(one)} ms, ${digits(six)} ms`, pass: within(one, 180, 0.03) && within(six, 580, 0.03) }
     }
   }

@@ -42,7 +42,8 @@ export function runGossip({ nodes, seed, latency, gossip, messages, everyMs, byt
     isCut: () => false,
     canDial: () => true
   }
-  let [sumMs, maxHops] = [0, 0]
+  let sumMs = 0
+  let maxHops = 0
   const model = new GossipModel({
     nodes,
     network,
@@ -121,7 +122,8 @@ export const gossipChecks: readonly Check[] = [
     tolerance: 'as published',
     run: (seed) => {
       const limit = (nodes: number): number => Math.ceil(ln(nodes) / ln(6)) + 2
-      const [wide, narrow] = [runWaku(1_000, 12, 200, seed), runWaku(1_000, 8, 200, seed)]
+      const wide = runWaku(1_000, 12, 200, seed)
+      const narrow = runWaku(1_000, 8, 200, seed)
       const large = runWaku(10_000, 12, 12, seed)
       const effect = narrow.meanMs / wide.meanMs - 1
       const hops = Math.max(wide.maxHops, narrow.maxHops)

@@ -32,7 +32,8 @@ function harmonic(k: number): number {
 
 function hopsCheck(theory: (nodes: number) => number, k: number, low: number, high: number, seed: number) {
   const rows = SIZES.map((nodes) => {
-    const [ours, expected] = [meanHops(nodes, k, seed), theory(nodes)]
+    const ours = meanHops(nodes, k, seed)
+    const expected = theory(nodes)
     return { text: `${nodes}: ${digits(ours)} (${digits(expected)})`, off: ours / expected - 1 }
   })
   const far = rows.filter(({ off }) => off < low || off > high)

@@ -23,7 +23,8 @@ function generatedAvailability({ up, down }: Domain, seed: number): number {
   const host = { name: 'host', share: 1, returns: 1, crashes: 0 }
   const model = { name: '', source: '', classes: [host], zones: [{ name: '', up, down }] }
   const { online, events } = makeSchedule({ model, nodes: 1, durationMs: YEARS_MS, seed })
-  let [upMs, since] = [0, online.length > 0 ? 0 : -1]
+  let upMs = 0
+  let since = online.length > 0 ? 0 : -1
   for (const { t, event } of events) {
     if (event === ChurnKind.up) since = t
     else {
@@ -94,7 +95,8 @@ function againstTraces(folder: string): Answer {
       reason: `no pool in ${folder} has ${MIN_RUNS} runs; clone skypilot-org/spot-traces and name that folder`
     }
   const rows = pools.map(({ name, size, runs }) => {
-    const [up, down] = [fitTwoPhase(runs.up), fitTwoPhase(runs.down)]
+    const up = fitTwoPhase(runs.up)
+    const down = fitTwoPhase(runs.down)
     const distance = sampledDistance(runs.up, up, runs.gapHours)
     const availability = up.mean / (up.mean + down.mean)
     const isGood = distance < 0.1 && near(availability, runs.availability, 0.03)

@@ -56,10 +56,14 @@ export function pooled(traces: readonly Runs[]): Runs {
 export function fitTwoPhase(lengths: readonly number[], rounds = 500): Distribution {
   const sorted = lengths.toSorted(ascending)
   const third = Math.max(1, Math.floor(sorted.length / 3))
-  let [first, short, long] = [0.67, mean(sorted.slice(0, 2 * third)), mean(sorted.slice(-third))]
+  let first = 0.67
+  let short = mean(sorted.slice(0, 2 * third))
+  let long = mean(sorted.slice(-third))
   if (!(long > short)) long = short * 2
   for (let round = 0; round < rounds; round++) {
-    let [weight, shortSum, longSum] = [0, 0, 0]
+    let weight = 0
+    let shortSum = 0
+    let longSum = 0
     for (const x of sorted) {
       const a = (first / short) * exp(-x / short)
       const b = ((1 - first) / long) * exp(-x / long)
@@ -85,7 +89,8 @@ export function sampledDistance(lengths: readonly number[], { cdf }: Distributio
     const samples = Math.round(length / gapHours)
     counts.set(samples, (counts.get(samples) ?? 0) + 1)
   }
-  let [worst, sum] = [0, 0]
+  let worst = 0
+  let sum = 0
   for (const samples of [...counts.keys()].toSorted(ascending)) {
     const below = (samples - 0.5) * gapHours
     worst = Math.max(worst, Math.abs(cdf(below) - sum / lengths.length))

@@ -30,7 +30,10 @@ export function viewTables({ network, measures }: KadPart): TableView {
   const { buckets, k } = tables
   const reachable = Array.from({ length: buckets }, () => 0)
   const entries = Array.from({ length: buckets }, () => 0)
-  let [online, full, all, few] = [0, 0, 0, 0]
+  let online = 0
+  let full = 0
+  let all = 0
+  let few = 0
   for (let peer = 0; peer < peers.count; peer++) {
     if (!peers.serves(peer)) continue
     online++
@@ -82,7 +85,8 @@ export const tableChecks: readonly Check[] = [
     tolerance: '13.5-15.0; 0.85-0.94; >= 97 %',
     run: (seed) => {
       const { reachable, full, staleFirst, staleOpen } = dayOf(seed)
-      const [nine, thirteen] = [reachable[9] as number, reachable[13] as number]
+      const nine = reachable[9] as number
+      const thirteen = reachable[13] as number
       const bounds: Array<[what: string, value: number, least: number, most: number]> = [
         ['bucket 9', nine, 13.5, 15],
         ['bucket 13', thirteen, 0.85, 0.94],

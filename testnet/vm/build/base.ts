@@ -50,7 +50,9 @@ const ALLOW_SSH = 'unshare --net ufw allow 22/tcp'
 /** Returns a folder with `disk.img`, `vmlinuz`, `initrd` and root's ssh `key`. */
 export async function baseSystem(shell: Shell, suite: Suite): Promise<string> {
   return await cached(`${suite}-base`, [JSON.stringify(FILES), INSTALL, ALLOW_SSH], async (folder) => {
-    const [root, disk, key] = [join(folder, 'root'), join(folder, 'disk.img'), join(folder, 'key')]
+    const root = join(folder, 'root')
+    const disk = join(folder, 'disk.img')
+    const key = join(folder, 'key')
     say(`${SUITES[suite]}: debootstrap`)
     await shell.run([...CONTAINED, 'debootstrap', '--variant=minbase', '--include=ca-certificates', suite, root])
     await shell.run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key])

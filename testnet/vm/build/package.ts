@@ -29,7 +29,8 @@ async function pack(shell: Shell, name: string, commit: string, title: string): 
   const trees = await shell.run([...GIT, 'ls-tree', commit, ...PACKED])
   const folder = await cached(name, [trees], async (folder) => {
     say(`npm pack of ${title}`)
-    const [source, archive] = [join(folder, 'source'), join(folder, 'source.tar')]
+    const source = join(folder, 'source')
+    const archive = join(folder, 'source.tar')
     mkdirSync(source)
     await shell.run([...GIT, 'archive', '--output', archive, commit])
     await shell.run(['tar', '-xf', archive, '-C', source])

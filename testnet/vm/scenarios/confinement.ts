@@ -25,7 +25,8 @@ export const confinement: Scenario = {
     for (const [name, find] of Object.entries({ node: NODE, monitor: MONITOR })) {
       const { id } = await site.startSleeper()
       await expectNoRoot(site)
-      const [monitor, node] = [await guest.run(MONITOR), await guest.run(NODE)]
+      const monitor = await guest.run(MONITOR)
+      const node = await guest.run(NODE)
       say(`  kill -KILL of the ${name}`)
       await guest.run(`kill -KILL $(${find})`)
       const isNew = async () => !['0', monitor].includes(await guest.run(MONITOR))
@@ -46,7 +47,8 @@ export const confinement: Scenario = {
 }
 
 async function expectNoRoot({ guest }: Site): Promise<void> {
-  const [sockets, uids] = [await guest.run('ss -Hlntup'), await guest.run(LISTENERS)]
+  const sockets = await guest.run('ss -Hlntup')
+  const uids = await guest.run(LISTENERS)
   assert.match(sockets, /:443 /)
   assert.match(uids, /^Uid:/, sockets)
   assert.doesNotMatch(uids, /\b0\b/, sockets)

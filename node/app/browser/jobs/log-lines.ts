@@ -66,7 +66,8 @@ export class LogLines {
   }
 
   #pieceOf(number: number): Piece | undefined {
-    let [low, high] = [0, this.#pieces.length - 1]
+    let low = 0
+    let high = this.#pieces.length - 1
     while (low < high) {
       const middle = Math.ceil((low + high) / 2)
       if ((this.#pieces[middle]?.first ?? Infinity) <= number) low = middle

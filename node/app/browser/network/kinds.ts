@@ -21,8 +21,16 @@ export interface Kind {
 export const EVERYBODY = {
   limit: 1000,
   needs: {
-    ...{ nodes: 1, cpus: 0, memoryMib: 0, region: '', maxPriceMicroPerGpuHour: 0, acceptClaimed: true },
-    ...{ durationMs: 0, termMs: 1, ray: '', python: '' }
+    nodes: 1,
+    cpus: 0,
+    memoryMib: 0,
+    region: '',
+    maxPriceMicroPerGpuHour: 0,
+    acceptClaimed: true,
+    durationMs: 0,
+    termMs: 1,
+    ray: '',
+    python: ''
   }
 }
 

@@ -27,8 +27,12 @@ export function Theirs({ children }: { children: string }): JSX.Element {
 
 /** How states look. All others are at rest. */
 const LOOKS: Readonly<Record<string, string>> = {
-  ...{ running: 'good', completed: 'good', ready: 'good' },
-  ...{ starting: 'warn', interrupted: 'warn', failed: 'bad' }
+  running: 'good',
+  completed: 'good',
+  ready: 'good',
+  starting: 'warn',
+  interrupted: 'warn',
+  failed: 'bad'
 }
 
 /** The state of a map, a study or a service. */

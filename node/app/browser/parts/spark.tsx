@@ -1,7 +1,8 @@
 /** Small curves and bars without axes. The numbers stand beside them. */
 import type { JSX } from 'preact'
 
-const [WIDTH, HEIGHT] = [240, 44]
+const WIDTH = 240
+const HEIGHT = 44
 
 /** A curve of values that are evenly spaced in time. Where nobody knows a value, it has a gap. */
 export function Spark({ values, max }: { values: ReadonlyArray<number | null>; max: number }): JSX.Element {

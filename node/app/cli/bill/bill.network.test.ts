@@ -38,7 +38,8 @@ test("a friend's job is billed, checked and marked after both left the network, 
   lab = await network.start('lab', 'provider', {}, { network: 'second' })
   anna = await network.start('anna', 'requester', {}, { network: 'third' })
 
-  const [atLab, atAnna] = [await cliOf(t, lab, network.dir), await cliOf(t, anna, network.dir)]
+  const atLab = await cliOf(t, lab, network.dir)
+  const atAnna = await cliOf(t, anna, network.dir)
   const written = await atLab(`bill anna --month ${month}`)
   t.is(
     Number(/anna owes you (\S+) USD/.exec(written.stdout)?.[1]),

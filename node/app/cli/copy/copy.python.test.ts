@@ -34,7 +34,8 @@ const ODD = Buffer.from('Mu\xf1oz', 'latin1')
 async function setUp(t: ExecutionContext) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-copy-'))
   t.teardown(() => rm(dir, { recursive: true, force: true }))
-  const [job, here] = [join(dir, 'job'), join(dir, 'here')]
+  const job = join(dir, 'job')
+  const here = join(dir, 'here')
   await Promise.all([mkdir(job), mkdir(here)])
   const run = (...argv: string[]) => {
     const shell = spawn('python3', ['-I', '-S', program('shell')], { cwd: job, env: { ...process.env, PLACE: job } })

@@ -14,7 +14,8 @@ export async function endOfLink(
   link: string,
   incoming: ReadonlyMap<string, string>
 ): Promise<string | undefined> {
-  const [done, rest]: [string[], string[]] = [[], link.split('/')]
+  const done: string[] = []
+  const rest: string[] = link.split('/')
   let followed = 0
   for (let name = rest.shift(); name !== undefined; name = rest.shift()) {
     if (name === '..' && done.pop() === undefined) return undefined

@@ -23,7 +23,8 @@ export async function moveInto(from: string, name: string, to: string, as: strin
 async function check(from: string, name: string, to: string, as: string): Promise<void> {
   const target = pathIn(to, as)
   if ((await lstat(target).catch(() => undefined)) === undefined) return
-  const [isNewOne, isOldOne] = [await isFolder(pathIn(from, name)), await isFolder(target)]
+  const isNewOne = await isFolder(pathIn(from, name))
+  const isOldOne = await isFolder(target)
   if (isNewOne !== isOldOne) {
     const problem = isOldOne ? 'is a directory, but the source is not' : 'is not a directory, but the source is'
     throw new CliError(
@@ -38,7 +39,8 @@ async function check(from: string, name: string, to: string, as: string): Promis
 }
 
 async function move(from: string, name: string, to: string, as: string): Promise<void> {
-  const [source, target] = [pathIn(from, name), pathIn(to, as)]
+  const source = pathIn(from, name)
+  const target = pathIn(to, as)
   if (!(await isFolder(source)) || !(await isFolder(target))) {
     try {
       return await rename(source, target)

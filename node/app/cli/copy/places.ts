@@ -24,7 +24,8 @@ const HINT =
  * @param isHere whether there is a file or folder with this name on this machine
  */
 export function parsePlaces(from: string, to: string, isHere: (path: string) => boolean = existsSync): CopyPlaces {
-  const [source, dest] = [splitJob(from), splitJob(to)]
+  const source = splitJob(from)
+  const dest = splitJob(to)
   if (dest !== undefined && (source === undefined || isHere(from))) return { ...dest, local: from, isDownload: false }
   if (source !== undefined && (dest === undefined || isHere(to))) return { ...source, local: to, isDownload: true }
   if (source === undefined) throw new UsageError('neither path is in a job', HINT)

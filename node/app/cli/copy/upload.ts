@@ -25,7 +25,8 @@ export async function openUpload(local: string): Promise<Upload> {
   })
   const problem = await nodeFolderProblem(path)
   if (problem !== undefined) throw new UsageError(problem, 'copy a file or directory outside it')
-  const [folder, name] = [dirname(path), basename(path)]
+  const folder = dirname(path)
+  const name = basename(path)
   const entries: SelectedEntry[] = []
   const notes: string[] = []
   const filter = await CredentialFilter.of(path)

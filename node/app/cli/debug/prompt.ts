@@ -111,7 +111,8 @@ export class Prompt {
   }
 
   close(): void {
-    const [editor, cleanup] = [this.#editor, this.#cleanup]
+    const editor = this.#editor
+    const cleanup = this.#cleanup
     this.#editor = this.#cleanup = this.#text = undefined
     editor?.close()
     cleanup?.dispose()

@@ -81,7 +81,8 @@ export class DebugSession {
     if (!(await this.#ranks()).includes(rank)) return
     const { socket, provider } = await attach(api, job, { program: 'shell', rank })
     if (this.#isClosed) return void socket.destroy()
-    const [link, name] = [new Link(socket), plain(provider)]
+    const link = new Link(socket)
+    const name = plain(provider)
     this.#links.add(link)
     let isReplaced = false
     for await (const [stop, message] of link.messages()) {

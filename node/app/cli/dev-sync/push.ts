@@ -52,7 +52,9 @@ async function send({ tree, baseline, remote, admit, notify }: Sides, paths: str
   if (large !== '') await remote.ask('tell', `syncing ${large} …`)
   for (const path of paths) baseline.expect(path, tree.version(path))
   await baseline.save()
-  const [changing, problems, answers]: [string[], string[], Array<Promise<void>>] = [[], [], []]
+  const changing: string[] = []
+  const problems: string[] = []
+  const answers: Array<Promise<void>> = []
   for (const path of [...deleted, ...present]) {
     const version = tree.version(path)
     const content = isFile(version) ? tree.content(path) : []

@@ -48,7 +48,8 @@ export function syncSocket(place: Place, job: string): string {
 }
 
 export async function ensureSync(place: Place, job: string): Promise<void> {
-  const [folder, socket] = [sessionFolder(place, job), syncSocket(place, job)]
+  const folder = sessionFolder(place, job)
+  const socket = syncSocket(place, job)
   const start = async (): Promise<void> => {
     if (await isAlive(socket)) return
     const logFile = join(folder, 'sync.log')

@@ -25,7 +25,9 @@ async function setUp(t: ExecutionContext, upload: string) {
     (await promisify(execFile)('sh', ['-ec', script], { cwd: join(dir, name), env })).stdout
       .trim()
       .replaceAll('\n', ' ')
-  const [top, here, there] = [shellIn('.'), shellIn('here'), shellIn('work')]
+  const top = shellIn('.')
+  const here = shellIn('here')
+  const there = shellIn('work')
   await top(`mkdir here; (cd here; ${upload}); cp -a here sent; rm -rf sent/.git; cp -a sent work`)
   const notices: string[] = []
   const changes = new EventEmitter()

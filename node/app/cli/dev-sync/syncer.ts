@@ -112,7 +112,8 @@ export class Syncer {
     try {
       const remote = await this.#connect(isUse)
       if (remote === undefined) return
-      const [isScan, beganMs] = [this.#tree.needsScan, performance.now()]
+      const isScan = this.#tree.needsScan
+      const beganMs = performance.now()
       const sent = await push(this.#sides(remote))
       if (isScan) this.#planScan(sent.length === 0 ? performance.now() - beganMs : 0)
       this.#report(sent)

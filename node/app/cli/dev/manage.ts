@@ -122,7 +122,8 @@ export async function printSession(
   const view = await viewOf(apiClient(place.socket), job)
   const provider = view?.members[0]?.name
   const host = sshHost(/^[a-z0-9][a-z0-9._-]*$/.test(name) ? name : job)
-  const [ssh, vscode] = [`ssh ${host}`, `code --remote ssh-remote+${host} ${work}`]
+  const ssh = `ssh ${host}`
+  const vscode = `code --remote ssh-remote+${host} ${work}`
   const warnings = await printWarnings(place, session, status, output.err)
   if (output.json)
     return printJson(output, {

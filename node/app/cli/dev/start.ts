@@ -73,7 +73,8 @@ export function idleMsOf({ idle = '30m' }: DevFlags): number {
 
 /** The session with the given name, or else that of the directory or of one above it. Running ones come first. */
 export async function findSession(place: Place, client: ApiClient, flags: DevFlags): Promise<Session | undefined> {
-  const [dir, name] = [directoryOf(flags), nameOf(flags)]
+  const dir = directoryOf(flags)
+  const name = nameOf(flags)
   const sessions = listSessions(place)
   const named = sessions.find((each) => each.name === name)
   if (flags.name !== undefined) return named
@@ -135,7 +136,8 @@ export async function retire(
 /** Resolves with the session once its job runs, or else with the command's exit code. */
 export async function startSession(place: Place, invocation: Invocation<DevFlags>): Promise<Session | number> {
   const { idle: _idle, detach: _detach, ...flags } = invocation.flags
-  const [dir, name] = [directoryOf(flags), nameOf(flags)]
+  const dir = directoryOf(flags)
+  const name = nameOf(flags)
   const { requirements, packages, data, image } = readExtras(flags)
   const envFiles = (flags.envFile ?? []).map((file) => resolve(file))
   const ofProject = image === undefined ? ENVIRONMENT_FILES : ['Dockerfile']

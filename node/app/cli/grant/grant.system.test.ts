@@ -39,7 +39,11 @@ function placeOf(t: ExecutionContext) {
   const socket = join(dataDir, 'swarm.sock')
   const client = apiClient(socket)
   return {
-    ...{ dir, cwd, env, socket, client },
+    dir,
+    cwd,
+    env,
+    socket,
+    client,
     startNode: async (flags: string[] = [], within: string[] = []) => {
       const monitor = start([...START, ...flags], { cwd, env, within })
       const stop = async (): Promise<void> => {
@@ -74,8 +78,14 @@ function placeOf(t: ExecutionContext) {
 confinable(`${NEEDS} a job gets a user's private project as git sees it, and nothing beside it`, async (t) => {
   const { dir, cwd, env, startNode, swarm, write, inside, grants } = placeOf(t)
   write({
-    ...{ '.config/git/ignore': 'global\n', 'repo/.gitignore': 'outer\n', 'repo/sibling': '', 'sets/a b/x': 'data\n' },
-    ...{ 'repo/app/global': '', 'repo/app/outer': '', 'repo/app/.gitignore': 'tracked\n', 'repo/app/tracked': '' }
+    '.config/git/ignore': 'global\n',
+    'repo/.gitignore': 'outer\n',
+    'repo/sibling': '',
+    'sets/a b/x': 'data\n',
+    'repo/app/global': '',
+    'repo/app/outer': '',
+    'repo/app/.gitignore': 'tracked\n',
+    'repo/app/tracked': ''
   })
   await execa('sh', ['-ec', 'git init -q; git add -f app/tracked; chown -R 4001:4001 .; chown -R 1500000000 ../sets'], {
     cwd: join(dir, 'repo'),

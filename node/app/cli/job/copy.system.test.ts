@@ -23,7 +23,8 @@ async function setUp(t: ExecutionContext) {
   const node = await serveDouble(t, place.dataDir)
   const lead = { peer: 'p1', name: 'one', roles: ['driver'] } as JobMember
   node.change({ phase: 'running', outcome: undefined, members: [lead] })
-  const [sandbox, programs] = [join(place.dir, 'sandbox'), join(place.dir, 'bin')]
+  const sandbox = join(place.dir, 'sandbox')
+  const programs = join(place.dir, 'bin')
   for (const folder of [sandbox, programs]) mkdirSync(folder)
   writeFileSync(join(programs, 'python'), PYTHON)
   chmodSync(join(programs, 'python'), 0o755)

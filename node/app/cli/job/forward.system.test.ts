@@ -7,8 +7,14 @@ import { JOB } from '../../http/_samples.ts'
 import { makePlace, serveDouble, start, swarm } from '../_harness.ts'
 
 const oak: JobMember = {
-  ...{ peer: 'oak', name: 'oak', index: 1, region: '', roles: ['driver'], units: [] },
-  ...{ priceMicroPerGpuHour: 0, epoch: 1 }
+  peer: 'oak',
+  name: 'oak',
+  index: 1,
+  region: '',
+  roles: ['driver'],
+  units: [],
+  priceMicroPerGpuHour: 0,
+  epoch: 1
 }
 
 async function setUp(t: ExecutionContext) {

@@ -149,7 +149,9 @@ function excluded(
   const peer = peerId('--exclude', exclude)
   return [
     {
-      ...{ peer, why, untilMs: nowMs + time('--for', term, ['1h', longest]) },
+      peer,
+      why,
+      untilMs: nowMs + time('--for', term, ['1h', longest]),
       ...(proof === undefined ? {} : { proof: proofAgainst(peer, proof, network) })
     }
   ]

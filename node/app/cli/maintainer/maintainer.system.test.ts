@@ -124,12 +124,14 @@ test('who leased a GPU twice is excluded for a year, with the proof that nodes h
   let days = 0
   const node = nodeOf(dir, fileOf('anna', 'ours-1.network'), () => now + days * 86_400_000)
 
-  const [cheat, honest] = [createIdentity(), createIdentity()]
+  const cheat = createIdentity()
+  const honest = createIdentity()
   const leased = (commit: string, network = 'ours'): Uint8Array => {
     const body: UnitTime = { type: 'unitTime', units: ['GPU-1'], commit, sinceAt: now - 60_000, untilAt: now }
     return sealEnvelope({ from: cheat.peer, issuedAt: now, expiresAt: now, body }, { network, sign: cheat.sign })
   }
-  const [one, two] = ['aa'.repeat(32), 'bb'.repeat(32)] as const
+  const one = 'aa'.repeat(32)
+  const two = 'bb'.repeat(32)
   writeFileSync(fileOf('anna', 'proof'), `${Buffer.from(makeProof(leased(one), leased(two))).toString('base64')}\n`)
   writeFileSync(fileOf('anna', 'same'), makeProof(leased(one), leased(one)))
   writeFileSync(fileOf('anna', 'elsewhere'), makeProof(leased(one, 'lab'), leased(two, 'lab')))

@@ -25,7 +25,8 @@ function setUp(t: ExecutionContext) {
 }
 
 test('who has the invitation is in the closed network, until it gets a new secret', async (t) => {
-  const [anna, ben] = [setUp(t), setUp(t)]
+  const anna = setUp(t)
+  const ben = setUp(t)
   const made = await anna.json('network', 'new', 'lab')
   t.false(made['hasPublicNode'])
   const text = String(made['invitation'])
@@ -50,7 +51,8 @@ test('who has the invitation is in the closed network, until it gets a new secre
 })
 
 test('joining another network of the same name says so, and one command leads back', async (t) => {
-  const [anna, ben] = [setUp(t), setUp(t)]
+  const anna = setUp(t)
+  const ben = setUp(t)
   await anna.json('network', 'new', 'lab')
   const { invitation: own } = await ben.json('network', 'new', 'lab')
   const { invitation } = await anna.json('network', 'show')
@@ -58,12 +60,14 @@ test('joining another network of the same name says so, and one command leads ba
   const [, back = ''] = /had a different secret for lab.* swarm join (lab@\w+)/.exec(stderr) ?? []
   t.like(await ben.json('network'), { network: 'lab', connectedPeers: 1, others: [back] }, stderr)
   t.like(await ben.json('join', back), { network: 'lab', connectedPeers: 0 })
-  const [before, after] = [String(own), String((await ben.json('network'))['invitation'])]
+  const before = String(own)
+  const after = String((await ben.json('network'))['invitation'])
   t.is(after.slice(0, 50), before.slice(0, 50))
 })
 
 test('a friend’s invitation leads into her closed network', async (t) => {
-  const [anna, ben] = [setUp(t), setUp(t)]
+  const anna = setUp(t)
+  const ben = setUp(t)
   await anna.json('network', 'new', 'lab')
   const { invitation } = await anna.json('invite', 'ben')
   t.is((await ben.run('start', '--detach')).code, 0)

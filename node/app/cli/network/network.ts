@@ -45,7 +45,10 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
   const isOutdated = !isByToken && status !== undefined && !isIn(status, dataDir, { name: network })
   if (output.json)
     return printJson(output, {
-      ...{ network, kind, running: status !== undefined, connectedPeers: status?.connectedPeers ?? 0 },
+      network,
+      kind,
+      running: status !== undefined,
+      connectedPeers: status?.connectedPeers ?? 0,
       ...(invitation === undefined ? {} : { invitation, hasPublicNode: hasPublicNode(status) }),
       others
     })

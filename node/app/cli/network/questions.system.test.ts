@@ -12,7 +12,10 @@ async function startAt(t: ExecutionContext, replies: ReadonlyArray<readonly [str
   const place = makePlace(t)
   const env = {
     ...place.env,
-    ...{ TERM: 'xterm', SWARM_PROFILE: 'testnet', SWARM_MDNS: 'false', SWARM_OFFER: 'false' },
+    TERM: 'xterm',
+    SWARM_PROFILE: 'testnet',
+    SWARM_MDNS: 'false',
+    SWARM_OFFER: 'false',
     SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
   }
   const { code, stdout } = await start(['start'], { cwd: place.workDir, env, within: inTerminal(replies, before) })

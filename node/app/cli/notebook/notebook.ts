@@ -51,7 +51,10 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
         ...invocation,
         // With one provider, a loss is one of the whole job, which then starts again elsewhere.
         flags: {
-          ...{ name: 'notebook', memory: MEMORY, ...run, minNodes: '1' },
+          name: 'notebook',
+          memory: MEMORY,
+          ...run,
+          minNodes: '1',
           // An image brings its own JupyterLab.
           ...(flags.image === undefined ? jupyter : {})
         },

@@ -39,7 +39,8 @@ test('if a provider is lost before JupyterLab listens, the address comes from th
     start(2)
     throw new NodeError(NodeErrorCode.noPort, 'no connection to oak')
   }
-  const [out, err] = [sinkOf(), sinkOf()]
+  const out = sinkOf()
+  const err = sinkOf()
   const options = {
     client: apiClient(socketPath(dataDir)),
     output: { json: false, out, err },

@@ -38,7 +38,8 @@ const SECRET = 'CANARY=untouched\n'
 /** A default data directory that has been confined. This process counts as its monitor until `endMonitor`. */
 function confined(t: ExecutionContext, socketName?: string) {
   const { dir, workDir, env: usual } = makePlace(t)
-  const [dataDir, canaries] = [join(dir, 'swarm'), join(dir, 'canaries')]
+  const dataDir = join(dir, 'swarm')
+  const canaries = join(dir, 'canaries')
   const offline = { SWARM_MDNS: 'false', SWARM_PUBLIC_DHT: 'false', SWARM_MAP_PORTS: 'false' }
   const env = { ...usual, ...offline, XDG_DATA_HOME: dir, XDG_STATE_HOME: join(dir, 'state'), SWARM_DATA_DIR: dataDir }
   const write = (path: string, text: string): string => {
@@ -140,7 +141,8 @@ test('planted links are refused by name', async (t) => {
 
 test('a link that appears while a command runs is not followed', async (t) => {
   const { dir, dataDir, run } = confined(t)
-  const [key, other] = [join(dataDir, 'identity.key'), join(dir, 'other.key')]
+  const key = join(dataDir, 'identity.key')
+  const other = join(dir, 'other.key')
   loadOrCreateIdentity(other)
   await serve(t, socketPath(dataDir), { status: {}, settings: { settings: [] }, store: `${DUMP_END}\n` }, () => {
     rmSync(key)
@@ -153,7 +155,8 @@ test('a link that appears while a command runs is not followed', async (t) => {
 
 test('the clients take neither a planted socket setting nor a link to another socket', async (t) => {
   const { dir, dataDir, env, plant } = confined(t)
-  const [socket, other] = [socketPath(dataDir), join(dir, 'other.sock')]
+  const socket = socketPath(dataDir)
+  const other = join(dir, 'other.sock')
   plant('config.json', { apiSocket: other })
   symlinkSync(other, socket)
   await t.throwsAsync(async () => await apiClient(socket).status.$get(), { message: /is a link/ })

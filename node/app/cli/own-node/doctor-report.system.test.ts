@@ -17,9 +17,17 @@ test('a report has no names, keys, variables or commands, and is also written if
   const dataDir = join(place.dir, 'Plantedfirst Plantedlast', 'data')
   const env = {
     ...place.env,
-    ...{ SWARM_DATA_DIR: dataDir, SWARM_NETWORK: 'plantednet', SWARM_NAME: 'plantednode', SWARM_PROFILE: 'testnet' },
-    ...{ SWARM_MDNS: 'false', SWARM_MAP_PORTS: 'false', SWARM_PUBLIC_DHT: 'false', SWARM_OFFER: 'false' },
-    ...{ SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0', SWARM_PYTHON: '/srv/Planted (x)/planted/python', TOKEN: 'plantedtoken' }
+    SWARM_DATA_DIR: dataDir,
+    SWARM_NETWORK: 'plantednet',
+    SWARM_NAME: 'plantednode',
+    SWARM_PROFILE: 'testnet',
+    SWARM_MDNS: 'false',
+    SWARM_MAP_PORTS: 'false',
+    SWARM_PUBLIC_DHT: 'false',
+    SWARM_OFFER: 'false',
+    SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
+    SWARM_PYTHON: '/srv/Planted (x)/planted/python',
+    TOKEN: 'plantedtoken'
   }
   const run = (...args: string[]) => swarm(args, { cwd: place.workDir, env })
   t.teardown(async () => void (await run('stop', '--force')))

@@ -86,7 +86,10 @@ test('a node with a project key gets no limit', (t) => {
   const open = (monthlyLimit: string | undefined) =>
     openMonthlyLimit({
       config: { dataDir: makePlace(t).dataDir, projectKey: 'key', monthlyLimit },
-      ...{ isPrivate: false, stateOf: () => t.fail(), report: () => {}, now: Date.now }
+      isPrivate: false,
+      stateOf: () => t.fail(),
+      report: () => {},
+      now: Date.now
     })
   t.throws(() => open('5USD'), { code: 'ERR_LIMIT_REFUSED' })
   t.throws(() => open(undefined).set({ micro: 1, currency: 'USD' }), { code: 'ERR_LIMIT_REFUSED' })

@@ -32,7 +32,9 @@ test('reputation is said in hours, and only by those who have some', (t) => {
 test('a GPU that its owner uses is named with the program, and hours with their end', (t) => {
   const status = statusOf()
   status.provider.settings = {
-    ...{ ...status.provider.settings, offering: true, leasesEndAt: new Date().setHours(23, 59) },
+    ...status.provider.settings,
+    offering: true,
+    leasesEndAt: new Date().setHours(23, 59),
     withheld: [{ unit: 'GPU-a', model: 'rtx4090', reason: 'its owner is using it', ownUse: 'blender, pid 7' }]
   }
   const fields = offer(out, status)

@@ -5,8 +5,14 @@ import type { LeaseView } from '../../../jobs/node.ts'
 import { makePlace, serveDouble, start, swarm } from '../_harness.ts'
 
 const LEASE: LeaseView = {
-  ...{ job: JOB, attempt: 1, epoch: 1, requester: OTHER, phase: 'started' },
-  ...{ units: [GPU], priceMicroPerGpuHour: 0, name: 'theirs' }
+  job: JOB,
+  attempt: 1,
+  epoch: 1,
+  requester: OTHER,
+  phase: 'started',
+  units: [GPU],
+  priceMicroPerGpuHour: 0,
+  name: 'theirs'
 }
 
 async function setUp(t: ExecutionContext) {

@@ -16,8 +16,11 @@ async function cliOf(t: ExecutionContext, node: SwarmNode): Promise<(line: strin
   const { workDir: cwd, env } = makePlace(t)
   const { dataDir } = await node.status()
   const server = await serveApi(node, {
-    ...{ socket: socketPath(dataDir), version: swarmVersion(), explain: async () => [] },
-    ...{ shutdown: async () => {}, onFault: (error: unknown) => t.log(error) }
+    socket: socketPath(dataDir),
+    version: swarmVersion(),
+    explain: async () => [],
+    shutdown: async () => {},
+    onFault: (error: unknown) => t.log(error)
   })
   t.teardown(server.close)
   return async (line) => await swarm(line.split(' '), { cwd, env: { ...env, SWARM_DATA_DIR: dataDir } })

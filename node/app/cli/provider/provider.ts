@@ -154,7 +154,8 @@ function readChargeFriends(typed: string): boolean {
 /** `--allow` adds and `--disallow` removes, so that a printed command need not list everybody. */
 function changeAllow(allow: readonly string[], flags: ProviderFlags): string[] {
   const { allow: added = [], disallow: removed = [] } = flags
-  const [more, less] = [readAllowed('--allow', added), readAllowed('--disallow', removed)]
+  const more = readAllowed('--allow', added)
+  const less = readAllowed('--disallow', removed)
   if (less.includes(ME))
     throw new UsageError(
       '--disallow: your own jobs are always allowed',

@@ -22,8 +22,13 @@ const it = missing ? test.serial.skip : test.serial
 const NEEDS = missing ? ` (needs ${missing})` : ''
 
 const LOOPBACK = {
-  ...{ SWARM_PROFILE: 'testnet', SWARM_NETWORK: 'bucket-output', SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0' },
-  ...{ SWARM_MDNS: 'false', SWARM_MAP_PORTS: 'false', SWARM_PUBLIC_DHT: 'false', SWARM_MODEL_HUB: 'none' }
+  SWARM_PROFILE: 'testnet',
+  SWARM_NETWORK: 'bucket-output',
+  SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
+  SWARM_MDNS: 'false',
+  SWARM_MAP_PORTS: 'false',
+  SWARM_PUBLIC_DHT: 'false',
+  SWARM_MODEL_HUB: 'none'
 }
 const ODD = 'sub/ü +%20&?#=(x).txt'
 const WRITE = `cd $SWARM_OUTPUT; mkdir sub; printf new >a; : >empty; printf odd >'${ODD}'; seq 1500000 >big; ln -s a link; ln -s sub last`
@@ -76,8 +81,11 @@ async function setUp(t: ExecutionContext, names: string[], clone?: string) {
     })
   )
   const { run, workDir } = await startNode(t, 0, {
-    ...{ SWARM_OFFER: 'false', SWARM_BOOTSTRAP: providers.map(({ address }) => address).join() },
-    ...{ AWS_ENDPOINT_URL: proxy.url, AWS_ACCESS_KEY_ID: KEYS.accessKeyId, AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey }
+    SWARM_OFFER: 'false',
+    SWARM_BOOTSTRAP: providers.map(({ address }) => address).join(),
+    AWS_ENDPOINT_URL: proxy.url,
+    AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey
   })
   const job = async (name: string, { flags = [] as string[], code = 0, shell = {}, program = WRITE } = {}) => {
     Object.assign(store, { direct: [], relayed: 0 })

@@ -19,8 +19,13 @@ const it = missing ? test.serial.skip : test.serial
 const SMALL = ['--ray', 'none', '--cpus', '1', '--memory', '300MB']
 const COPY = ['--', 'sh', '-c', 'cp $SWARM_DATA/d/a $SWARM_OUTPUT/a']
 const LOOPBACK = {
-  ...{ SWARM_PROFILE: 'testnet', SWARM_NETWORK: 'buckets', SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0' },
-  ...{ SWARM_MDNS: 'false', SWARM_MAP_PORTS: 'false', SWARM_PUBLIC_DHT: 'false', SWARM_MODEL_HUB: 'none' }
+  SWARM_PROFILE: 'testnet',
+  SWARM_NETWORK: 'buckets',
+  SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
+  SWARM_MDNS: 'false',
+  SWARM_MAP_PORTS: 'false',
+  SWARM_PUBLIC_DHT: 'false',
+  SWARM_MODEL_HUB: 'none'
 }
 
 async function startNode(t: ExecutionContext, settings: NodeJS.ProcessEnv) {
@@ -55,8 +60,12 @@ it(`jobs, maps and pipelines read buckets, and jobs write them${missing ? ` (nee
   })
   t.teardown(proxy.close)
   const provider = await startNode(t, {
-    ...{ HOME: homedir(), SWARM_ALLOW: 'everyone', SWARM_CPUS: '1', SWARM_MEMORY_MIB: '1000' },
-    ...{ SWARM_MESH_PORTS: '53080-53089', SWARM_DATA_HOSTS: proxy.url }
+    HOME: homedir(),
+    SWARM_ALLOW: 'everyone',
+    SWARM_CPUS: '1',
+    SWARM_MEMORY_MIB: '1000',
+    SWARM_MESH_PORTS: '53080-53089',
+    SWARM_DATA_HOSTS: proxy.url
   })
   const address = /\/ip4\/127[^"]*\/p2p\/\w+/.exec((await provider.run(['status', '--json'])).stdout)?.[0]
   const { run, workDir, dataDir, env } = await startNode(t, {

@@ -76,7 +76,8 @@ test('lines are put together from pieces, even if a character was cut in two', (
 })
 
 test('the lines of each attempt have the providers of that attempt, however the log is cut', (t) => {
-  const [first, second] = ['é\n(rank 1, ip=100.64.0.2) 50%', 'again\n']
+  const first = 'é\n(rank 1, ip=100.64.0.2) 50%'
+  const second = 'again\n'
   const lead = (name: string) => ({ name, index: 1, roles: ['driver' as const] })
   const logParts = [
     { offset: 0, members: [lead('ann'), { name: 'eve', index: 2, roles: [] }] },

@@ -34,12 +34,10 @@ function rowOf(rows: readonly MetricsRow[]): string[] {
     const requests = known.reduce((total, row) => total + row.requests, 0)
     return requests === 0 ? undefined : known.reduce((total, row) => total + row.value * row.requests, 0) / requests
   }
-  const [running, waiting, firstMs, speed] = [
-    sum('running'),
-    sum('waiting'),
-    mean('firstTokenMs'),
-    mean('tokensPerSecond')
-  ]
+  const running = sum('running')
+  const waiting = sum('waiting')
+  const firstMs = mean('firstTokenMs')
+  const speed = mean('tokensPerSecond')
   const now = [...(running > 0 ? [`${running} running`] : []), ...(waiting > 0 ? [`${waiting} waiting`] : [])]
   return [
     first?.key === undefined ? 'this machine' : plain(first.key),

@@ -68,7 +68,8 @@ confinable(`${NEEDS} a detached node with its socket elsewhere gives up root, an
 
 confinable(`${NEEDS} a provider outlives its terminal, and restarts without following a link`, async (t) => {
   const { startNode, dir, dataDir } = placeOf(t)
-  const [log, canary] = [join(dataDir, 'node.log'), join(dir, 'canary')]
+  const log = join(dataDir, 'node.log')
+  const canary = join(dir, 'canary')
   const monitor = await startNode()
   monitor.kill('SIGHUP')
   t.true(await until(() => readText(log).includes('the terminal was closed'), WAIT_MS, 50))

@@ -13,7 +13,8 @@ async function updateClone(root: string): Promise<void> {
 function makeRepositories(t: ExecutionContext) {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-update-'))
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
-  const [upstream, clone] = [join(folder, 'upstream'), join(folder, 'clone')]
+  const upstream = join(folder, 'upstream')
+  const clone = join(folder, 'clone')
   mkdirSync(join(upstream, 'scripts'), { recursive: true })
   writeFileSync(join(upstream, 'a.txt'), 'first')
   writeFileSync(

@@ -19,7 +19,8 @@ test('a package that was installed globally is replaced by the one in a file, an
   const folder = mkdtempSync(join(tmpdir(), 'swarm-update-'))
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
   const root = join(folder, 'prefix', 'lib', 'node_modules', 'swarm')
-  const [first, second] = [pack(folder, '0.1.0'), pack(folder, '0.2.0')]
+  const first = pack(folder, '0.1.0')
+  const second = pack(folder, '0.2.0')
   execFileSync('npm', ['install', '--offline', '--silent', '--global', '--prefix', join(folder, 'prefix'), first])
   const prepared = await preparePackage(root, second)
   t.is(prepared.changelog, '## 0.2.0')

@@ -24,7 +24,8 @@ onProvider(
   '[needs root, wireguard, ray] jobs that run and wait go on after an update of their node, at a provider whose files are replaced',
   async (t) => {
     const place = makePlace(t)
-    const [upstream, clone] = [join(place.dir, 'upstream'), join(place.dir, 'clone')]
+    const upstream = join(place.dir, 'upstream')
+    const clone = join(place.dir, 'clone')
     makeClone(upstream)
     git(place.dir, 'clone', '--quiet', upstream, clone)
     addPackages(clone)

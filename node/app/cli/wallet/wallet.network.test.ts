@@ -32,8 +32,11 @@ test('a wallet is loaded only when set up, pays for jobs, and gets its deposits 
   const anna = await network.start('anna', 'requester', {}, { monthlyLimit: '10TEST' })
   const place = makePlace(t)
   const server = await serveApi(anna, {
-    ...{ socket: socketPath(place.dataDir), version: swarmVersion(), explain: async () => [] },
-    ...{ shutdown: async () => {}, onFault: (error: unknown) => t.log(error) }
+    socket: socketPath(place.dataDir),
+    version: swarmVersion(),
+    explain: async () => [],
+    shutdown: async () => {},
+    onFault: (error: unknown) => t.log(error)
   })
   t.teardown(server.close)
   const wallet = async (words: string, input = ''): ReturnType<typeof swarm> =>

@@ -14,7 +14,8 @@ test('an edited clone gets a new copy, and the old one stays while allocations r
     for (const name of fs.readdirSync(join(root, 'code'))) fs.utimesSync(join(root, 'code', name), 0, 0)
     return join(await sharedCode(root), 'package.json')
   }
-  const [first, second] = [await share('first', false), await share('second', true)]
+  const first = await share('first', false)
+  const second = await share('second', true)
   t.is(fs.readFileSync(first, 'utf8'), 'first')
   t.is(await share('second', false), second)
   t.is(fs.readFileSync(second, 'utf8'), 'second')

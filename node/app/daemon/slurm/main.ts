@@ -55,7 +55,10 @@ async function provide(stop: AbortSignal): Promise<number> {
   }
   try {
     return await runProvider({
-      ...{ dataDir, gpus, stop, stopMs: times.shutdownTimeout + SECOND_MS },
+      dataDir,
+      gpus,
+      stop,
+      stopMs: times.shutdownTimeout + SECOND_MS,
       env: { ...env, ...resources, ...settings },
       onReady: ({ name }) => writeFile(readyFile, name).catch(() => {})
     })

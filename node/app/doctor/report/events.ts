@@ -28,7 +28,8 @@ export async function recentEvents(file: string): Promise<Array<Record<string, u
     .map((line) => fieldsIn(line) ?? {})
     .filter(({ event, code }) => EVENT_NAME.test(textIn(event)) && (code !== undefined || !ROUTINE.test(textIn(event))))
     .slice(-MAX_EVENTS)
-  const [jobs, peers] = [new Map<unknown, number>(), new Map([[events.at(-1)?.['node'], 0]])]
+  const jobs = new Map<unknown, number>()
+  const peers = new Map([[events.at(-1)?.['node'], 0]])
   return events.map(({ t, event, job, peer, ...fields }) => {
     const causes = causesIn(MESSAGE_FIELDS.map((name) => textIn(fields[name])).join('\n'))
     return {

@@ -16,8 +16,14 @@ test.after.always(() => rmSync(dir, { recursive: true, force: true }))
 
 const CHAT = '{"messages": [{"role": "user", "content": "Grüß dich"}, {"role": "assistant", "content": "Arr"}]}'
 const LLAMA_8B = {
-  ...{ model_type: 'llama', num_hidden_layers: 32, hidden_size: 4096, intermediate_size: 14_336, vocab_size: 128_256 },
-  ...{ num_attention_heads: 32, num_key_value_heads: 8, tie_word_embeddings: false }
+  model_type: 'llama',
+  num_hidden_layers: 32,
+  hidden_size: 4096,
+  intermediate_size: 14_336,
+  vocab_size: 128_256,
+  num_attention_heads: 32,
+  num_key_value_heads: 8,
+  tie_word_embeddings: false
 }
 const modelWith = (config: object = {}, gb = 16.06, template = '{{ messages }}') =>
   knownModel(
@@ -52,7 +58,8 @@ async function placed(
 }
 
 test('an 8 B model takes a 24 GB GPU in 16 bits, and a 12 GB GPU in 4 bits', async (t) => {
-  const [large, small] = [await placed(24), await placed(12)]
+  const large = await placed(24)
+  const small = await placed(12)
   t.true(large.bits === '16' && large.gb > 16 && large.gb <= 24, JSON.stringify(large))
   t.true(small.bits === undefined && small.gb > 6 && small.gb <= 12, JSON.stringify(small))
   t.like(small.split, { layers: 32, data: 'model', firstHasData: false })

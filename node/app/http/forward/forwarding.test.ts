@@ -12,7 +12,14 @@ import { type ForwardEvent, Forwarding } from './forwarding.ts'
 import type { Forward } from './listener.ts'
 
 const member = (name: string, roles: JobMember['roles'] = []): JobMember => ({
-  ...{ peer: name, name, index: 1, region: '', roles, units: [], priceMicroPerGpuHour: 0, epoch: 1 }
+  peer: name,
+  name,
+  index: 1,
+  region: '',
+  roles,
+  units: [],
+  priceMicroPerGpuHour: 0,
+  epoch: 1
 })
 
 /** A running job with a web server, whose ports are forwarded. */
@@ -50,7 +57,8 @@ test('pages and upgraded connections come from the wanted port of the wanted ran
     { port: 8888, local: 0 },
     { port: 6006, rank: 1, local: 0 }
   ])
-  const [first, second] = [await listening(), await listening()]
+  const first = await listening()
+  const second = await listening()
   t.like(await next(), { type: 'running', providers: ['oak', 'fir'], lead: 0 })
   t.is(await fetchText(first.local, '/tree'), 'you asked for /tree')
   t.is(await fetchText(second.local, '/board'), 'you asked for /board')

@@ -26,7 +26,8 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
   const { method, signal, url } = request
   const { pathname } = new URL(url)
   if (method === 'DELETE') {
-    const [owner, response] = [ownerAt(pathname), await send(request)]
+    const owner = ownerAt(pathname)
+    const response = await send(request)
     if (owner !== undefined && (response.ok || response.status === 404))
       await askMonitor(dataDir, { type: 'release', owner })
     return response

@@ -134,7 +134,8 @@ export function jobRoutes(context: ApiContext) {
       return c.json(await node.findJob(c.req.valid('param').job))
     })
     .post('/:job/result', job, accept('json', ResultAskSchema), async (c) => {
-      const [{ job: id }, asked] = [c.req.valid('param'), c.req.valid('json')]
+      const { job: id } = c.req.valid('param')
+      const asked = c.req.valid('json')
       const isStillNeeded = asked.output !== undefined && (await context.steps.needsResult(id))
       return c.json(await node.result(id, isStillNeeded ? { ...asked, isStillNeeded } : asked))
     })

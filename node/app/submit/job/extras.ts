@@ -49,7 +49,8 @@ const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 
 /** @throws UsageError for a value that is not accepted, and for a file that does not exist */
 export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed: readonly string[] = []): Extras {
-  const [prefersScript, condaName] = [readsScriptMetadata(typed), condaRunName(typed)]
+  const prefersScript = readsScriptMetadata(typed)
+  const condaName = condaRunName(typed)
   const isOff = flags.requirements !== undefined && isNone(flags.requirements)
   const local = readLocal(flags, label)
   const [requirements, ...moreFiles] = isOff || local === 'all' ? [] : readRequirements(flags, label('requirements'))

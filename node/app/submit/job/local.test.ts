@@ -301,7 +301,8 @@ test("the active environment comes before the project's, except for conda's base
   const files = { ...venvFiles('venv', at('2')), ...conda, 'conda/conda-meta/python-3.13.1-h1_0.json': '' }
   const wheels = ['1', '2', '3'].map((version) => wheelOf({ name: 'kit', version }))
   const { root, describe } = desk(t, at('1'), { ...files, 'p/main.py': 'import kit' }, wheels)
-  const [VIRTUAL_ENV, CONDA_PREFIX] = [join(root, 'venv'), join(root, 'conda')]
+  const VIRTUAL_ENV = join(root, 'venv')
+  const CONDA_PREFIX = join(root, 'conda')
   const cases: Array<[NodeJS.ProcessEnv, string]> = [
     [{ VIRTUAL_ENV, CONDA_PREFIX }, 'kit==2'],
     [{ CONDA_PREFIX, CONDA_DEFAULT_ENV: 'study' }, 'kit==3'],

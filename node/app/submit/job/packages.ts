@@ -144,7 +144,12 @@ async function withWheels<T extends ProjectFields>(
     ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
     : {}
   const declared = await declarationsOf({
-    ...{ dir, read, added, script, notInstalled: own.why, needs: job.needs ?? {} },
+    dir,
+    read,
+    added,
+    script,
+    notInstalled: own.why,
+    needs: job.needs ?? {},
     isDetected:
       isAllLocal || (wantsPackages && !named && (read !== undefined || unused?.from.startsWith('setup.') === true)),
     named: named === undefined && requirements !== undefined ? files : [],

@@ -71,7 +71,8 @@ test("a runner's task is refused by name, and never becomes the program of that 
     ['pipenv run test', 'Pipfile', '[scripts]']
   ] as const
   for (const [line, file, table] of cases) {
-    const [folder, words] = [project(t), line.split(' ')]
+    const folder = project(t)
+    const words = line.split(' ')
     writeFileSync(join(folder, file), `${table}\ntest = "python check.py"\n`)
     for (const from of [folder, join(folder, 'src')])
       t.throws(() => typedCommand(words, from), { message: new RegExp(`test' is a ${words[0]} task in .*${file}`) })

@@ -153,7 +153,10 @@ function readStep(
   const { name: _, source, env, output: __, dryRun: ___, confirm: ____, after = [], ...job } = made
   const inputs = commandWords(map, place(['map']))
   return {
-    ...{ name, after, job, env },
+    name,
+    after,
+    job,
+    env,
     ...('dir' in source ? source : { dir: '' }),
     ...(map === undefined ? {} : { map: { inputs, chunk, header, from: dirname(file) } })
   }

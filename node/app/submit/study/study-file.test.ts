@@ -75,7 +75,9 @@ test('trials have all fields of the job, also those that say how they are run', 
 test('numbers in a list of values keep their digits, also those that are alike to JavaScript', (t) => {
   const values = '[6687881544318117707, 6687881544318117708, 1.0, 0xffffffffffffffff, 5, "1.0"]'
   const { space } = readStudyFile(fileOf(t, WHOLE.replace('[tanh, relu]', values)), {}, {}).plan
-  const [first, second, last] = ['6687881544318117707', '6687881544318117708', '18446744073709551615']
+  const first = '6687881544318117707'
+  const second = '6687881544318117708'
+  const last = '18446744073709551615'
   t.deepEqual(space['kind'], {
     type: 'choice',
     values: [first, second, 1, last, 5, '1.0'],

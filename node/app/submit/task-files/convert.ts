@@ -41,7 +41,8 @@ export function asPipeline<J extends { name?: unknown; output?: unknown }>(
 export function jobFileOf({ job, map, typed }: Conversion): Document {
   const fields: Record<string, unknown> = {}
   for (const [flag, { inFiles = flag }] of ALL_FIELDS) {
-    const [given, converted] = [typed.flags[flag], job[inFiles as keyof typeof job]]
+    const given = typed.flags[flag]
+    const converted = job[inFiles as keyof typeof job]
     if (Array.isArray(given) && ['env', 'data', 'timeout'].includes(flag)) {
       const pairs = given.map((pair) => pair.split(/=(.*)/s)).map(([name, value = null]) => [name, value])
       fields[inFiles] = { ...withoutTyped(flag, converted, typed), ...Object.fromEntries(pairs) }

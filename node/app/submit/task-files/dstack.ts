@@ -41,8 +41,18 @@ const Mapping = z.union([z.string(), z.looseObject({ local_path: Text, path: Tex
 const Mappings = z.array(Mapping, 'a list').nullish()
 const Task = z.looseObject({
   type: z.literal('task', 'a dstack task; swarm serve runs services, and swarm dev is for interactive work'),
-  ...{ name: Text, nodes: Text, image: Text, python: Text, shell: Text, entrypoint: Text, working_dir: Text },
-  ...{ max_duration: Text, stop_duration: Text, stop_criteria: Text, files: Mappings, repos: Mappings },
+  name: Text,
+  nodes: Text,
+  image: Text,
+  python: Text,
+  shell: Text,
+  entrypoint: Text,
+  working_dir: Text,
+  max_duration: Text,
+  stop_duration: Text,
+  stop_criteria: Text,
+  files: Mappings,
+  repos: Mappings,
   commands: Texts.nullish(),
   env: z.union([Texts, z.record(z.string(), z.string().nullable())], 'a list or map of variables').nullish(),
   resources: Resources.nullish()

@@ -25,8 +25,14 @@ const Variables = z.record(z.string(), z.string('text').nullable(), 'a map of na
 const Candidates = z.array(Fields, 'a list').nullish()
 const Resources = z.looseObject({ any_of: Candidates, ordered: Candidates }, 'a map')
 const Task = z.looseObject({
-  ...{ name: Text, num_nodes: Text, setup: Text, run: Text, envs: Variables, secrets: Variables },
-  ...{ resources: Resources.nullish(), file_mounts: Fields.nullish() }
+  name: Text,
+  num_nodes: Text,
+  setup: Text,
+  run: Text,
+  envs: Variables,
+  secrets: Variables,
+  resources: Resources.nullish(),
+  file_mounts: Fields.nullish()
 })
 
 const VOLUMES =

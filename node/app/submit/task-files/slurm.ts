@@ -174,7 +174,8 @@ function convertArray(task: Conversion, { options: { array }, at, text }: BatchS
       "array tasks run in parallel and cannot read each other's files; remove %1 if they are independent"
     )
   else if (atOnce !== undefined) task.ignored.push(`the array's limit ${atOnce}`)
-  const [first = 0, last = 0] = [indexes[0], indexes.at(-1)]
+  const first = indexes[0] ?? 0
+  const last = indexes.at(-1) ?? 0
   task.map = last - first + 1 === indexes.length ? [`${first}..${last}`] : indexes.map((index) => `${index}..${index}`)
   delete task.job.perNode
   return {

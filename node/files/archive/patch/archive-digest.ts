@@ -22,7 +22,8 @@ export async function digestOfGroups<Group extends ListedGroup>(
   const states = (earlier?.states ?? []).filter(({ count }) => count <= (changedAt < 0 ? groups.length : changedAt))
   const hash = states.at(-1)?.hash.copy() ?? createHash('sha256').update(FRAME_START)
   const pause = pacer()
-  let [count, bytesSinceState] = [states.at(-1)?.count ?? 0, 0]
+  let count = states.at(-1)?.count ?? 0
+  let bytesSinceState = 0
   for (const group of groups.slice(count)) {
     for (const piece of read(group)) {
       hash.update(piece)

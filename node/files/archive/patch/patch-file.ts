@@ -31,7 +31,8 @@ export async function appendRuns(file: string, fileBytes: number, groups: readon
     if (last.isInBase === isInBase && last.at + last.length === at) last.length += length
     else runs.push({ isInBase, at, length })
   }
-  const [text, length] = [Buffer.from(JSON.stringify(runs)), Buffer.alloc(LENGTH_BYTES)]
+  const text = Buffer.from(JSON.stringify(runs))
+  const length = Buffer.alloc(LENGTH_BYTES)
   length.writeUInt32BE(text.length)
   await appendFile(file, Buffer.concat([text, length]))
 }
@@ -51,7 +52,8 @@ export async function openPatched(files: PatchFiles): Promise<RangeReader> {
       const pieces: Buffer[] = []
       let start = 0
       for (const { isInBase, at, length } of runs) {
-        const [from, to] = [Math.max(start, wanted.at), Math.min(start + length, wanted.at + wanted.length)]
+        const from = Math.max(start, wanted.at)
+        const to = Math.min(start + length, wanted.at + wanted.length)
         if (from < to)
           pieces.push(await readRange(isInBase ? base : patch, { at: at + from - start, length: to - from }))
         start += length

@@ -89,7 +89,8 @@ async function textOf(file: string): Promise<string[]> {
 export async function copyContext(folder: string, { entries }: BuildContext, into: string): Promise<void> {
   await mkdir(into)
   for (const { path, type } of entries) {
-    const [from, to] = [join(folder, path), join(into, path)]
+    const from = join(folder, path)
+    const to = join(into, path)
     if (type === 'file') await linkOrCopy(from, to)
     else if (type === 'link') await symlink(await readlink(from), to)
     else await mkdir(to).then(async () => await chmod(to, (await stat(from)).mode | 0o700))

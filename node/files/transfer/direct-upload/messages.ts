@@ -24,7 +24,10 @@ export type Listing = z.infer<typeof Listing>
 
 /** Asks for the MD5 of a part. With `put`, the part is sent there instead, and the reply is its ETag. */
 export const Order = z.object({
-  ...{ id: COUNT, file: COUNT, at: COUNT, length: COUNT },
+  id: COUNT,
+  file: COUNT,
+  at: COUNT,
+  length: COUNT,
   put: z.object({ url: z.string(), md5: z.base64().length(24) }).optional()
 })
 export type Order = z.infer<typeof Order>

@@ -15,12 +15,17 @@ const FILES = 200
 function provider(t: ExecutionContext, maxBytes = 1e9) {
   const into = fs.mkdtempSync(join(tmpdir(), 'swarm-upload-'))
   t.teardown(() => fs.rmSync(into, { recursive: true }))
-  const [dir, file, seed] = [join(into, 'project'), join(into, 'received'), randomUUID()]
+  const dir = join(into, 'project')
+  const file = join(into, 'received')
+  const seed = randomUUID()
   t.log(seed)
   writeProject(dir, FILES, seed)
   const state = { held: [] as HeldArchive[], sentBytes: 0, aheadMs: 0 }
   const cache = new UploadCache({
-    ...{ dir: join(into, 'cache'), trash: join(into, 'trash'), maxBytes, now: () => Date.now() + state.aheadMs },
+    dir: join(into, 'cache'),
+    trash: join(into, 'trash'),
+    maxBytes,
+    now: () => Date.now() + state.aheadMs,
     onChange: (archives) => void (state.held = archives),
     client: {
       async upload(_, { sha256 }, __, receive) {

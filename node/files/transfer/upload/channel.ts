@@ -52,7 +52,8 @@ export async function withPipe<T>(
       throw error
     }
   }
-  const [up, down] = [new PassThrough(), new PassThrough()]
+  const up = new PassThrough()
+  const down = new PassThrough()
   const [received] = await Promise.allSettled([run(receive, up, down), run(serve, down, up)])
   if (received.status === 'rejected') throw failed.signal.reason
   return received.value

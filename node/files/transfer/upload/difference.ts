@@ -102,7 +102,8 @@ export async function receiveDifference(
 
 /** Copies the parts that the base has, and returns the SHA-256 of the whole target. */
 async function fillFrom(base: FileHandle, target: FileHandle, runs: readonly Run[]): Promise<string> {
-  const [hash, buffer] = [createHash('sha256'), Buffer.alloc(PIECE_BYTES)]
+  const hash = createHash('sha256')
+  const buffer = Buffer.alloc(PIECE_BYTES)
   for (const { at, to, length } of runs)
     for (const piece of piecesOf({ at: 0, length }, PIECE_BYTES)) {
       const bytes = buffer.subarray(0, piece.length)

@@ -25,7 +25,8 @@ export async function listingOf(file: string): Promise<Buffer | undefined> {
   const rows: Buffer[] = []
   await using handle = await open(file)
   const buffer = Buffer.allocUnsafe(BUFFER_BYTES)
-  let [at, kept] = [FRAME_START.length, 0]
+  let at = FRAME_START.length
+  let kept = 0
   for (;;) {
     const { bytesRead } = await handle.read(buffer, kept, buffer.length - kept)
     const bytes = buffer.subarray(0, kept + bytesRead)
@@ -82,7 +83,8 @@ export function* partsOf(rows: Buffer, rowBytes: number = ROW_BYTES): Generator<
 export function sketchOf(listing: Buffer, secret: Uint8Array): string {
   const view = new DataView(listing.buffer, listing.byteOffset, listing.length)
   return Array.from({ length: SKETCH_SAMPLES }, (_, sample) => {
-    let [chosen, least] = [0, Infinity]
+    let chosen = 0
+    let least = Infinity
     for (let row = 0; row < listing.length; row += ROW_BYTES) {
       const random = mix(mix(view.getUint32(row + 4) + sample) ^ view.getUint32(row + 8))
       const rank = -Math.log((random + 1) / 2 ** 32) / view.getUint32(row)

@@ -27,7 +27,8 @@ function filesOf({ parts }: PackedArchive) {
 
 function nodes(t: ExecutionContext, packAheadMs = 3_600_000) {
   const top = fs.mkdtempSync(join(tmpdir(), 'swarm-patch-'))
-  const [dir, links] = [join(top, 'project'), fs.mkdtempSync(join(top, 'links-'))]
+  const dir = join(top, 'project')
+  const links = fs.mkdtempSync(join(top, 'links-'))
   const packCache = new PackCache(() => Date.now() + packAheadMs, links)
   t.teardown(() => {
     packCache.stop()
@@ -37,7 +38,10 @@ function nodes(t: ExecutionContext, packAheadMs = 3_600_000) {
   const state = { aheadMs: 0, sentBytes: 0, misses: [] as string[], alter: (piece: Buffer) => piece }
   const packed = new Map<string, PackedArchive>()
   const cache = new UploadCache({
-    ...{ dir: join(top, 'cache'), trash: join(top, 'trash'), maxBytes: 1e9, now: () => Date.now() + state.aheadMs },
+    dir: join(top, 'cache'),
+    trash: join(top, 'trash'),
+    maxBytes: 1e9,
+    now: () => Date.now() + state.aheadMs,
     onChange: () => {},
     client: {
       async upload(_, { sha256 }, __, receive) {
@@ -98,7 +102,8 @@ for (const [age, aheadMs] of [
     t.log(`seed ${seed}`)
     const rng = createRng(seed)
     await run()
-    const [bases, patched] = [new Set<string>(), [] as boolean[]]
+    const bases = new Set<string>()
+    const patched = [] as boolean[]
     for (let step = 0; step < 24; step++) {
       const [path, other] = [0, 1].map(() => join(dir, `part${rng.below(2)}`, `new${rng.below(3)}`)) as [string, string]
       const changes = [

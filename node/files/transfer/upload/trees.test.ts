@@ -128,7 +128,8 @@ test('jobs at the same time and requesters share nothing, and a deletion also co
   const { cache, start, run, kept } = provider(t)
   const inode = await run()
   t.not(await run('ben'), inode)
-  const [first, second] = [await start(), await start()]
+  const first = await start()
+  const second = await start()
   t.deepEqual([first.inode === inode, second.inode === inode], [true, false])
   await first.end()
   await cache.forget('anna')

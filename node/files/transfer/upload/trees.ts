@@ -120,7 +120,8 @@ export class TreeCache {
     const { size } = await stat(file)
     const limits = { ...limitsFor(size), signal }
     const after = await readGroups(file)
-    const [unpacked, folder] = [join(scratch, 'unpacked'), join(scratch, 'tree')]
+    const unpacked = join(scratch, 'unpacked')
+    const folder = join(scratch, 'tree')
     const isUpdated = await this.#update(after, job, limits, unpacked).catch(onMiss)
     if (!isUpdated) await rm(unpacked, { recursive: true, force: true })
     const whole = isUpdated ? undefined : await unpackArchive(file, unpacked, limits)
@@ -144,10 +145,12 @@ export class TreeCache {
     })
     if (received === undefined) return undefined
     const { base, stored } = received
-    const [files, scratch] = [join(folder, 'files'), join(folder, 'update')]
+    const files = join(folder, 'files')
+    const scratch = join(folder, 'update')
     await checkUnchanged(files, base)
     await mkdir(scratch)
-    const [before, after] = [archiveIn(folder, base), archiveIn(folder, stored)]
+    const before = archiveIn(folder, base)
+    const after = archiveIn(folder, stored)
     await updateTree(files, { ...limitsFor(archive.sizeBytes), signal, before, after, scratch })
     await rm(scratch, { recursive: true })
     return stored
@@ -170,7 +173,8 @@ export class TreeCache {
       [...groups.keys()].filter((digest) => after.groups.has(digest)).length > groups.size / 2
     const base = this.#idle.find((tree) => tree.requester === requester && isSimilar(tree))
     if (base === undefined) return false
-    const [taken, files] = [join(scratch, 'base'), join(scratch, 'base', 'files')]
+    const taken = join(scratch, 'base')
+    const files = join(scratch, 'base', 'files')
     this.#take(base, taken)
     try {
       await checkUnchanged(files, base)
@@ -279,7 +283,9 @@ interface Survey {
 }
 
 async function survey(dir: string): Promise<Survey> {
-  const [hash, pause, folders] = [createHash('sha256'), pacer(), ['']]
+  const hash = createHash('sha256')
+  const pause = pacer()
+  const folders = ['']
   const totals = { entries: 0, fileBytes: 0, diskBytes: 0 }
   for (const folder of folders)
     for (const name of readdirSync(pathIn(dir, folder), 'buffer')) {

@@ -55,7 +55,8 @@ export class Uploader {
   /** Puts the job's whole archive into the store, if only its base and patch are there. */
   async assemble(job: JobId, sha256: Digest): Promise<void> {
     const { blobs, files, clock } = this.#options
-    const [archive, parts] = [files.get(job)?.archive, this.#partsOf(job)]
+    const archive = files.get(job)?.archive
+    const parts = this.#partsOf(job)
     if (archive?.sha256 !== sha256 || parts === undefined) return
     await blobs.obtain(archive, archiveOwner(job), clock.wallMs(), async (file) => {
       try {
@@ -98,7 +99,8 @@ export class Uploader {
     if (kind === 'upload') await this.assemble(job, sha256)
     const list = kind === 'upload' ? await this.#listing(sha256) : this.#groupLists.get(sha256)
     if (list === undefined) return undefined
-    const [file, parts] = [this.#options.blobs.path(sha256), this.#partsOf(job)]
+    const file = this.#options.blobs.path(sha256)
+    const parts = this.#partsOf(job)
     const asDifference = async (channel: Channel): Promise<void> => {
       await using handle = await open(file)
       await sendDifference(channel, { handle, listing: list })

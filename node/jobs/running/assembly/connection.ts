@@ -31,8 +31,13 @@ export async function connect(
   /** Notices if another machine uses this node's key. */
   const twins = new TwinWatch(clock)
   const maintainers = new Maintainers({
-    ...{ network: config.network, networkFile: config.networkFile, folder: config.dataDir },
-    ...{ verify, clock, outside, onUnwritten: foundation.onUnwritten },
+    network: config.network,
+    networkFile: config.networkFile,
+    folder: config.dataDir,
+    verify,
+    clock,
+    outside,
+    onUnwritten: foundation.onUnwritten,
     verifyProof: (peer, proof) => proves(peer, proof, { network: config.network, verify }),
     isWelcome: (peer) => {
       const { allow = [], friends = [] } = link.stateOf().provider.live.settings ?? {}
@@ -100,7 +105,8 @@ export async function connect(
   const relays =
     config.relayMbps > 0
       ? createTunnelRelays(config, reach, {
-          ...{ verify, privileged: has(host.privileged, 'tunnels') ? host.privileged : undefined },
+          verify,
+          privileged: has(host.privileged, 'tunnels') ? host.privileged : undefined,
           mayRelay: () => !traffic.isUsedUp
         })
       : undefined

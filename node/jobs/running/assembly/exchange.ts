@@ -77,7 +77,12 @@ export function openExchange(
   /** Serves files to others in chunks, and caches datasets between jobs. */
   const bulk = stopOnClose(
     new NodeBlobs({
-      ...{ self, network: p2p, access, blobs, emit, metrics },
+      self,
+      network: p2p,
+      access,
+      blobs,
+      emit,
+      metrics,
       dataOf: async (job, digest) => (await ownSets.holding(job, digest)) ?? (await ownImages.holding(job, digest)),
       wheelOf: async (job, attempt, digest) => await work().lease(job, attempt)?.environment.wheel(digest),
       assemble: async (job, sha256) => await uploader.assemble(job, sha256),

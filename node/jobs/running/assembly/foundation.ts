@@ -87,20 +87,25 @@ export async function layFoundation(
   const host = await probe(config)
   if (host.swept.length > 0) events.emit({ event: 'host:swept', names: host.swept })
   return {
-    ...{
-      config,
-      closedNetwork,
-      projectKey,
-      membership,
-      clock,
-      startedAt,
-      store,
-      identity,
-      self,
-      sign,
-      verify: createVerify()
-    },
-    ...{ events, metrics, traffic, machineUsage, host, probe, warnings, onUnwritten }
+    config,
+    closedNetwork,
+    projectKey,
+    membership,
+    clock,
+    startedAt,
+    store,
+    identity,
+    self,
+    sign,
+    verify: createVerify(),
+    events,
+    metrics,
+    traffic,
+    machineUsage,
+    host,
+    probe,
+    warnings,
+    onUnwritten
   }
 }
 

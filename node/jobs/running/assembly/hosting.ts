@@ -34,7 +34,13 @@ export async function openHosting(
     ...link
   }
   const options: HostingOptions = {
-    ...{ config, version, clock, bulk, self, events, stateOf: link.stateOf },
+    config,
+    version,
+    clock,
+    bulk,
+    self,
+    events,
+    stateOf: link.stateOf,
     leased: () => leasedUnits(link.stateOf()),
     makeWork(host, { layers, pythons, gpus, imageLayers, volumes }) {
       gpus?.samples.subscribe((samples) => {
@@ -42,7 +48,10 @@ export async function openHosting(
         machineUsage.addGpus(gpuLevels(host.resources, samples))
       })
       return makeWork({
-        ...{ ...context, host, traffic: parts.traffic, publicAddresses: () => p2p.publicAddresses() },
+        ...context,
+        host,
+        traffic: parts.traffic,
+        publicAddresses: () => p2p.publicAddresses(),
         ...(layers && { layers }),
         ...(volumes && { volumes }),
         ...(pythons && { pythons }),

@@ -134,7 +134,9 @@ test('a kept result is deleted only with the job that produced it', async (t) =>
     )
     return (await anna.wait(job)).job
   }
-  const [producer, twin, consumer] = [await run('both'), await run('both'), await run('here')]
+  const producer = await run('both')
+  const twin = await run('both')
+  const consumer = await run('here')
   const digest = partsOf(anna).files.get(producer)?.unpacked[0]?.kept?.manifest.sha256 ?? ''
   const { cache } = partsOf(provider).bulk
   t.deepEqual((await forgotten(anna, provider.peer, consumer, [digest])).remaining, [
@@ -150,7 +152,8 @@ test('cached data of a job without any record is deleted, or listed if another r
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const node = await network.start('a', 'provider')
   const { bulk, claims } = partsOf(node)
-  const [own, shared] = [await cached(node, network.dir, 'own'), await cached(node, network.dir, 'shared')]
+  const own = await cached(node, network.dir, 'own')
+  const shared = await cached(node, network.dir, 'shared')
   await claims.add({ job: 'j-other', requester: 'ben' }, { data: [shared] })
   for (const digests of [[shared], [own, shared]])
     t.deepEqual((await forgotten(node, node.peer, 'j-old', digests)).remaining, [
@@ -165,7 +168,8 @@ test('nothing is signed while a manifest, an environment or the trash cannot be 
   const { bulk, claims, client, config, events } = partsOf(node)
   const other = await cached(node, network.dir, 'other')
   const [folder = ''] = await readdir(bulk.cache.dir)
-  const [envs, lock] = [join(network.dir, 'envs'), 'a'.repeat(64)]
+  const envs = join(network.dir, 'envs')
+  const lock = 'a'.repeat(64)
   const claim = { environmentDirs: [envs], locks: [lock], requirements: [lock] }
   await claims.add({ job: 'j-old', requester: node.peer }, claim)
   for (const path of [
@@ -215,7 +219,8 @@ test('deletions that arrive together share a compaction, and none is signed if i
 test('a repeated request settles shared content once its other requester has had it deleted', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const provider = await network.start('a', 'provider')
-  const [anna, ben] = [await network.start('anna', 'requester'), await network.start('ben', 'requester')]
+  const anna = await network.start('anna', 'requester')
+  const ben = await network.start('ben', 'requester')
   const digest = await cached(provider, network.dir, 'p.csv')
   const data = [{ name: 'p', path: join(network.dir, 'p.csv') }]
   for (const node of [anna, ben])

@@ -10,7 +10,9 @@ import { confirmOnDisk, hasSandboxFiles } from './job-content.ts'
 test('no deletion is confirmed while a sandbox without root has files of the job', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-deletion-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
-  const [inUserns, inProcess, gone] = ['a'.repeat(10), 'b'.repeat(10), 'c'.repeat(10)]
+  const inUserns = 'a'.repeat(10)
+  const inProcess = 'b'.repeat(10)
+  const gone = 'c'.repeat(10)
   const userns = join(dir, 'host', 'userns')
   mkdirSync(namesOf('owner', inUserns, userns).folder, { recursive: true })
   const traces = new Traces(join(dir, 'host', 'process'))

@@ -18,7 +18,8 @@ async function setUp(openCache: () => Promise<void>) {
 }
 
 test('whoever asks while a machine is being prepared waits until it can run jobs', async (t) => {
-  const [begun, opened] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const begun = Promise.withResolvers<void>()
+  const opened = Promise.withResolvers<void>()
   const hosting = await setUp(async () => {
     begun.resolve()
     await opened.promise
@@ -59,8 +60,12 @@ test('on a machine with AMD GPUs alone, no job gets one before its test', async 
       dataDir: '/nonexistent',
       powerLimit: ''
     },
-    ...{ version: '0.1.0', self: 'a', clock: systemClock, leased: () => new Set() },
-    ...{ bulk: { openCache: async () => {} }, makeWork: () => ({ close: async () => {} }) },
+    version: '0.1.0',
+    self: 'a',
+    clock: systemClock,
+    leased: () => new Set(),
+    bulk: { openCache: async () => {} },
+    makeWork: () => ({ close: async () => {} }),
     events: { subscribe: () => () => {} }
   } as unknown as HostingOptions
   const resources = { gpus: [], devices, units: [unit] } as unknown as Host['resources']

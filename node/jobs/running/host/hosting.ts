@@ -300,7 +300,9 @@ async function openGpus(options: HostingOptions, host: Host): Promise<Gpus | und
   const { Gpus } = await import('../../../lease/gpus/gpus.ts')
   const sandboxes = sandboxesOf(config, host)
   return new Gpus({
-    ...{ config, clock, resources },
+    config,
+    clock,
+    resources,
     jobs: { node: ownerName(self), leased },
     ...(sandboxes === undefined ? {} : { tests: { sandboxes, stateOf, events } })
   })

@@ -35,7 +35,8 @@ function setUp(dataDir: string, basePrefix: string): string {
 }
 
 test('the data directory may be a link, and a directory in it only without confinement', async (t) => {
-  const [dataDir, disk] = [newDataDir(), newDataDir()]
+  const dataDir = newDataDir()
+  const disk = newDataDir()
   const link = `${dataDir}-link`
   symlinkSync(dataDir, link)
   t.is((await pathsOf(link, true)).locate('volume', `${link}/volumes/a`), `${dataDir}/volumes/a`)
@@ -57,7 +58,8 @@ test("--environments-dir opens no way to root's directories", async (t) => {
 })
 
 test("a confined node may show the owner's Python and pip's paths, and give only venvs to a job", async (t) => {
-  const [dataDir, base] = [newDataDir(), newDataDir()]
+  const dataDir = newDataDir()
+  const base = newDataDir()
   const venv = setUp(dataDir, base)
   const paths = await pathsOf(dataDir, true)
   const built = `${dataDir}/confined/environments/ray-1`

@@ -22,7 +22,10 @@ async function open(t: ExecutionContext, options: Partial<PythonsOptions>): Prom
   }
   make('3.13')
   const pythons = await Pythons.open({
-    ...{ own: make('3.11'), installs: true, condaMirror: 'none', onChange: () => {} },
+    own: make('3.11'),
+    installs: true,
+    condaMirror: 'none',
+    onChange: () => {},
     openEnvironments: async () => undefined,
     ...options
   })
@@ -37,7 +40,8 @@ test('a provider that installs none offers only the Pythons that it has', async 
 })
 
 test('leases share one installation and report it, and it goes on when one of them ends', async (t) => {
-  const [begun, done] = [Promise.withResolvers<void>(), Promise.withResolvers<PythonEnvironment>()]
+  const begun = Promise.withResolvers<void>()
+  const done = Promise.withResolvers<PythonEnvironment>()
   let runs = 0
   const pythons = await open(t, {
     async ensure({ onProgress } = {}) {
@@ -50,7 +54,9 @@ test('leases share one installation and report it, and it goes on when one of th
   const lines: string[] = []
   const lease = (python: string, signal: AbortSignal) =>
     leasePython({
-      ...{ effect: { python }, pythons, signal },
+      effect: { python },
+      pythons,
+      signal,
       timeStep: async (_, work) => await work(),
       onPreparing: (line) => void lines.push(line)
     })

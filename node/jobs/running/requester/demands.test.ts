@@ -60,7 +60,10 @@ const gpus: GpuRequest = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1 
 const imageWith = (config: PinnedImage['config']['config']) =>
   ({
     list: { digest: 'c'.repeat(64), sizeBytes: 100, bytes: new Uint8Array(3) },
-    ...{ name: 'docker.io/library/x:1', digest: `sha256:${'d'.repeat(64)}`, host: 'docker.io', diskBytes: 250 },
+    name: 'docker.io/library/x:1',
+    digest: `sha256:${'d'.repeat(64)}`,
+    host: 'docker.io',
+    diskBytes: 250,
     config: { architecture: 'amd64', os: 'linux', config }
   }) as unknown as PinnedImage
 

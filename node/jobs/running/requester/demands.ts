@@ -173,7 +173,9 @@ export function demandsOf(
   const { command, family } = submission
   const needs = withVolumeFeature(withUrls(withMpi(submission), data), submission)
   const common = (requirements: Digest): Requirements => ({
-    ...{ ...PLAIN_PROGRAM, ...needs, archiveBytes: archive.sizeBytes },
+    ...PLAIN_PROGRAM,
+    ...needs,
+    archiveBytes: archive.sizeBytes,
     ...given({ archiveSketch }),
     family: family ?? familyOf({ command, requirements }, self),
     ...(submission.setup === undefined ? {} : { features: [...(needs.features ?? []), Feature.setup] }),
@@ -195,7 +197,10 @@ export function demandsOf(
       needs: {
         ...usual,
         ...(packed?.needsBuilds ? { features: [...(usual.features ?? []), Feature.sourceBuilds] } : {}),
-        ...{ ray: needs.ray || ray, gpus, requirements: requirements?.sha256 ?? '', ...indexes },
+        ray: needs.ray || ray,
+        gpus,
+        requirements: requirements?.sha256 ?? '',
+        ...indexes,
         ...given({ python, packageSketch: packed?.sketch, image: packages && packagesNeed(packages) })
       },
       ...given({ requirements }),

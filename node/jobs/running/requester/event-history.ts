@@ -78,7 +78,8 @@ async function ask<T>(
   const signal = AbortSignal.timeout(MEMBERS_TIMEOUT_MS)
   return await Promise.all(
     members.map(async ({ peer, name }) => ({
-      ...{ peer, name },
+      peer,
+      name,
       reported: await fetch(peer, job, attempt, signal).catch(() => [])
     }))
   )

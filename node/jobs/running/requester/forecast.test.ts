@@ -5,7 +5,9 @@ import { forecastOf } from './forecast.ts'
 const MINUTE_MS = 60_000
 const RUN = { command: ['python', 'train.py', '--lr', '0.1'], gpu: 'v100', gpus: 1, nodes: 1, bytes: 0 }
 const job = (at: number, command: string[], startMs?: number) => ({
-  ...{ job: `j-${at}`, command, submittedAt: 1000 },
+  job: `j-${at}`,
+  command,
+  submittedAt: 1000,
   startedAt: startMs === undefined ? undefined : 1000 + startMs
 })
 const ran = (at: number, runMs: number, gpu = 'v100'): [string, SeenRun] => [

@@ -6,7 +6,14 @@ import { TransferError, TransferErrorCode } from '../../../files/transfer/errors
 import { JobPorts } from './ports.ts'
 
 const member = (name: string, more: Partial<JobMember> = {}): JobMember => ({
-  ...{ peer: `peer-${name}`, name, index: 1, region: '', roles: [], units: [], priceMicroPerGpuHour: 0, epoch: 1 },
+  peer: `peer-${name}`,
+  name,
+  index: 1,
+  region: '',
+  roles: [],
+  units: [],
+  priceMicroPerGpuHour: 0,
+  epoch: 1,
   ...more
 })
 const oak = member('oak')

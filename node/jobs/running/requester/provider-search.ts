@@ -36,7 +36,11 @@ export async function findProviders(
     const speed = measured.of(peer, advert.body.units)
     const proof = proofs.of(peer)
     return {
-      ...{ peer, advert: advert.body, issuedAt: advert.issuedAt, self: peer === p2p.self, ...people.friendWith(peer) },
+      peer,
+      advert: advert.body,
+      issuedAt: advert.issuedAt,
+      self: peer === p2p.self,
+      ...people.friendWith(peer),
       ...given({
         roomMs: Math.max(0, Math.round(allowanceAt(interpreter.state.standing, peer, clock.wallMs()))) || undefined,
         known: seen?.get(peer),

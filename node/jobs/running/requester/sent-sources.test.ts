@@ -12,7 +12,8 @@ test('fetched packages are added to the one frame of an archive, also of an empt
   const into = mkdtempSync(join(tmpdir(), 'swarm-sent-'))
   t.teardown(() => rmSync(into, { recursive: true }))
   const name = 'a'.repeat(64)
-  const [folder, project] = [join(into, name), join(into, 'project')]
+  const folder = join(into, name)
+  const project = join(into, 'project')
   const write = (dir: string, text: string): void => {
     mkdirSync(dir, { recursive: true })
     writeFileSync(join(dir, 'file'), text)

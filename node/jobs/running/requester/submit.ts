@@ -166,7 +166,9 @@ async function packAndKeep(
     await lineage.track(record)
     await files.create(record, variables, notify)
     return {
-      ...{ job, trace, archive: { ...blob, files: count, ...notes } },
+      job,
+      trace,
+      archive: { ...blob, files: count, ...notes },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: restricted(
         {
@@ -273,8 +275,15 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
   )
   const system = systemOf(image, packages)
   return {
-    ...{ name, ...first, command, archive, data: data.map(asDataset), waitMs, times },
-    ...{ dryRun: dryRun === true, confirm: confirm === true },
+    name,
+    ...first,
+    command,
+    archive,
+    data: data.map(asDataset),
+    waitMs,
+    times,
+    dryRun: dryRun === true,
+    confirm: confirm === true,
     ...(otherwise.length === 0 ? {} : { otherwise }),
     outlastsSilence: outlastsSilence(submission),
     prices: submission.prices ?? [],

@@ -15,7 +15,8 @@ test('a job reads only files of the channel, up to its limit', async (t) => {
   const asked: unknown[] = []
   const mirror = createServer(({ url }, response) => response.end(String(asked.push(url))))
   const channel = new CondaChannel({ url: `${await listen(mirror)}/mirror`, maxBytes: 1 })
-  const [api, listener] = [new JobApiServer().add(channel), createListener()]
+  const api = new JobApiServer().add(channel)
+  const listener = createListener()
   t.teardown(() => {
     for (const each of [api, channel, mirror]) each.close()
   })

@@ -14,7 +14,8 @@ test('a build is ended with its pip when nobody waits for it any more, and can b
   const layers = await world.open(1)
   const file = pinned('unwanted')
   const want = { lock: file.text, requirements: file.digest, text: file.text, lease: 'l', isForeign: false }
-  const [one, two] = [new AbortController(), new AbortController()]
+  const one = new AbortController()
+  const two = new AbortController()
   const failed = Promise.withResolvers<void>()
   const emit = (event: string): void => {
     world.emit(event)

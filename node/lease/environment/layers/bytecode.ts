@@ -171,7 +171,8 @@ export class Bytecode {
     parent: string,
     signal: AbortSignal
   ): Promise<string> {
-    const [sources, folder] = [await makeFolder(parent, 'sources'), await makeFolder(parent, 'compiler')]
+    const sources = await makeFolder(parent, 'sources')
+    const folder = await makeFolder(parent, 'compiler')
     await chmod(sources, 0o755)
     await store.show(packages, sources)
     const cpus = Math.ceil(readAllocation().cores * CORE_SHARE)

@@ -97,7 +97,8 @@ exit 0`
 
 /** Turns the lines of these scripts into progress. uv itself names only a few large packages. */
 function reporter({ lock: { length }, onProgress }: WheelWant): (line: string) => void {
-  let [count, reportedAt] = [0, -Infinity]
+  let count = 0
+  let reportedAt = -Infinity
   return (line) => {
     const phase = buildPhase(line)
     if (phase !== undefined) onProgress(phase)

@@ -133,7 +133,12 @@ export class PackageLocks {
     const folder = join(this.#options.index.dir, `.building-${process.pid}-${randomUUID()}`)
     let changes: string[] = []
     const run = {
-      ...{ folder, signal, optional, builder, mirrors: this.#mirrors(indexes), onProgress: () => {} },
+      folder,
+      signal,
+      optional,
+      builder,
+      mirrors: this.#mirrors(indexes),
+      onProgress: () => {},
       ...rayOptions({ digest, text }),
       onChanged: (found: string[]) => void (changes = found)
     }

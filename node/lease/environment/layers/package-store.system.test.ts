@@ -48,14 +48,18 @@ type Wheels = Record<string, Record<string, string>>
 async function host(t: ExecutionContext, wheels: Wheels, maxBytes = 100 * MIB) {
   const root = mkdtempSync(join(tmpdir(), 'swarm-packages-'))
   t.teardown(() => rmSync(root, { recursive: true, force: true }))
-  const [dir, links] = [join(root, 'layers'), join(root, 'links')]
+  const dir = join(root, 'layers')
+  const links = join(root, 'links')
   mkdirSync(links)
   const publish = (some: Wheels): void =>
     void execFileSync(environment!.python, ['-I', '-c', MAKE], { cwd: links, input: JSON.stringify(some) })
   publish(wheels)
   const env = { PIP_NO_INDEX: '1', PIP_FIND_LINKS: links, PIP_CONFIG_FILE: '/dev/null' }
   const layers = new Layers({
-    ...{ dir, maxBytes, wallMs: Date.now, onChange: () => {} },
+    dir,
+    maxBytes,
+    wallMs: Date.now,
+    onChange: () => {},
     privileged: createPrivileged({ owner: ownerName(), stateDir: join(root, 'state') }),
     environment: environment!,
     readOnly: readOnlyPaths(environment!),
@@ -164,7 +168,8 @@ it(`shared files count once, and go with their last environment ${NEEDS}`, async
   const wheels = { 'large-1': { 'large.txt': large }, 'other-1': { 'other.txt': large }, 'small-1': { 'small.py': '' } }
   const { build, dir, layers, copiesOf } = await host(t, wheels, 6 * MIB)
   const index = new LayerIndex(dir, '')
-  const [first, second] = [await build('large'), await build('large', 'small')]
+  const first = await build('large')
+  const second = await build('large', 'small')
   t.is((await index.stamps()).length, 2)
   t.true(Math.abs(usedBytes(await index.stamps()) - (await diskUsageBytes(dir))) < MIB / 10)
 
@@ -199,7 +204,8 @@ it(`bytecode comes in a second environment, and each package's is made from its 
   t.deepEqual(globSync('**/*.pyc', { cwd: first.path }), [])
   await layers.compile(first.lock, () => {})
   t.deepEqual(filesOf(first.path), before, 'a running job keeps its files')
-  const [second, alone] = [await use('early', 'late'), await use('early')]
+  const second = await use('early', 'late')
+  const alone = await use('early')
   t.deepEqual([second, alone].map(compiledBy), ['b', 'a'])
   await first.release()
   await layers.compile(first.lock, () => {})

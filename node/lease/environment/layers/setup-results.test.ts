@@ -7,7 +7,8 @@ import { LayerIndex } from './layer-index.ts'
 import { eraseSetupResults, expireSetupResults, SetupResults, setupKey } from './setup-results.ts'
 
 const ANNA = { self: 'provider', requester: 'anna' }
-const [A, B] = [setupKey(ANNA, 'make'), setupKey({ ...ANNA, requester: 'ben' }, 'make')]
+const A = setupKey(ANNA, 'make')
+const B = setupKey({ ...ANNA, requester: 'ben' }, 'make')
 
 async function open(t: ExecutionContext) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-setups-'))

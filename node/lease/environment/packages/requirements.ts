@@ -83,7 +83,8 @@ export function sectionHead(file: string): string {
 export function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = []
   const rows = text.replace(/^\uFEFF/, '').split(/\r?\n/)
-  let [file, before]: [string | undefined, number] = [undefined, 0]
+  let file: string | undefined = undefined
+  let before: number = 0
   /** The parts of the line that is being joined. */
   let parts: string[] = []
   let first = 0

@@ -12,7 +12,8 @@ import {
 import { resolveOptional } from './resolve-optional.ts'
 
 const NONE = 'we can conclude that your requirements are unsatisfiable.'
-const [A, B] = ['a'.repeat(64), 'b'.repeat(64)]
+const A = 'a'.repeat(64)
+const B = 'b'.repeat(64)
 const LAB = 'https://lab.example/simple'
 
 /** Resolves with a double of uv, which fails for the first of `problems` that is asked for, or has version 9.0 of all. */

@@ -60,7 +60,10 @@ async function resolveRayless(line: string, raylessImports: string[] = []) {
   const host = { environment, settings: async () => ({ env: {} }) } as unknown as PipHost
   const base = new Map(Object.entries({ ray: '2', old: '3', pydantic: '2' }))
   const lock = await resolve(host, parseRequirements(line), base, {
-    ...{ folder: '', signal: never, onProgress: () => {}, raylessImports },
+    folder: '',
+    signal: never,
+    onProgress: () => {},
+    raylessImports,
     builder: { compile } as unknown as SourceBuilder
   })
   return { pins: lock.map(({ name, version }) => `${name} ${version}`) }

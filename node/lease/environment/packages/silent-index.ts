@@ -24,7 +24,8 @@ export async function unlessSilent<T>(
   work: (signal: AbortSignal) => Promise<T>,
   { askAfterMs = ASK_AFTER_MS, silentMs = SILENT_MS } = {}
 ): Promise<T> {
-  const [over, silence] = [new AbortController(), new AbortController()]
+  const over = new AbortController()
+  const silence = new AbortController()
   const ask = async (): Promise<void> => {
     if (!(await isSilent(pip, silentMs, over.signal))) return
     silence.abort(explainPip({ ...NO_PROBLEM, kind: 'unreachable', cause: `no answer in ${silentMs / 1000} s` }, []))

@@ -67,7 +67,9 @@ export const PUBLIC_CHANNEL =
 export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<ProjectFile> {
   const { channels, dependencies } = Environment.parse(parse(readTextFile(path)) ?? {})
   const dir = dirname(path)
-  const [packages, pip, programs]: [Declared[], string[], string[]] = [[], [], []]
+  const packages: Declared[] = []
+  const pip: string[] = []
+  const programs: string[] = []
   let python: string | undefined
   for (const each of dependencies ?? []) {
     if (typeof each !== 'string') {

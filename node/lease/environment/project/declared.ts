@@ -173,7 +173,8 @@ export function extrasAndMarker(line: string): Pick<Origin, 'extras' | 'marker'>
 /** The indexes that count for a package. Undefined if it comes from the provider's index. */
 export function indexesFor(name: string, all: Required<Pick<Indexes, 'main' | 'extra'>>): Indexes | undefined {
   const serves = (url: string): boolean => VENDORS.find(([vendor]) => vendor.test(url))?.[1].test(name) ?? true
-  const [main, extra] = [all.main.filter(serves), all.extra.filter(serves)]
+  const main = all.main.filter(serves)
+  const extra = all.extra.filter(serves)
   return main.length + extra.length > 0 ? { main, extra } : undefined
 }
 

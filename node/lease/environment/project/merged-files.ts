@@ -28,7 +28,8 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
     if (builds === undefined || (each.origin?.isLink === true && main.isComplete !== true)) return [each]
     const first = builds.find(({ name }) => name === each.name)
     if (first === undefined || first.line === '' || each.line === '' || first.line === each.line) return []
-    const [range, { extras }] = [rangeIn(each.line), extrasAndMarker(each.line)]
+    const range = rangeIn(each.line)
+    const { extras } = extrasAndMarker(each.line)
     const isPinned = /^==\s*[\d.]*\d(?!\.?[\d*])/.test(rangeIn(first.line))
     if (!isPinned)
       return range === '' && extras === undefined

@@ -128,7 +128,10 @@ function placesIn(
     .map(([, option = '', place = '']) => ({ option, place, isMain: /^(-i|--index-url|--pypi-url)$/.test(option) }))
   // As for pip, the last one counts.
   const last = places.findLast(({ isMain }) => isMain)
-  const [main, extra, options, linked]: [string[], string[], string[], Declared[]] = [[], [], [], []]
+  const main: string[] = []
+  const extra: string[] = []
+  const options: string[] = []
+  const linked: Declared[] = []
   for (const each of places) {
     const { option, place, isMain } = each
     if ((isMain && each !== last) || isPypi(place)) continue

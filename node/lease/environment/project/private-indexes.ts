@@ -117,7 +117,9 @@ export class PrivateIndexes {
     const usual = this.#env['UV_DEFAULT_INDEX'] ?? this.#env['UV_INDEX_URL'] ?? this.#env['PIP_INDEX_URL']
     // Other users of this machine can read arguments, but not variables.
     const env = {
-      ...{ ...this.#env, UV_INDEX_URL: undefined, UV_EXTRA_INDEX_URL: undefined },
+      ...this.#env,
+      UV_INDEX_URL: undefined,
+      UV_EXTRA_INDEX_URL: undefined,
       UV_DEFAULT_INDEX: defaults.at(-1) ?? usual,
       UV_INDEX: [...having('first'), ...defaults.slice(0, -1)].join(' ') || undefined,
       UV_FIND_LINKS: having('links').join() || undefined

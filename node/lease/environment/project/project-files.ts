@@ -79,7 +79,8 @@ async function withWorkspaceLock(dir: string, there: FileReader[]): Promise<File
 /** Adds to a list of packages what the first of some other files declares. */
 function withOthers(readList: Reader, others: readonly string[]): Reader {
   return async (path, wanted) => {
-    const [list, dir] = [await readList(path, wanted), dirname(path)]
+    const list = await readList(path, wanted)
+    const dir = dirname(path)
     const there = filesAmong(new Set(others.filter((name) => existsSync(join(dir, name)))), wanted)
     const [from, load] = there[0] ?? []
     // With `-e .`, the list has the project's dependencies already.

@@ -10,7 +10,10 @@ import { findProject, type ProjectOptions } from './packages.ts'
 
 const sha256 = 'a'.repeat(64)
 const row = (name: string, more: object = {}, tag = 'py3-none-any') => ({
-  ...{ name, version: '1', index: PUBLIC_INDEX, wheels: [{ name: `${name}-1-${tag}.whl`, hashes: { sha256 } }] },
+  name,
+  version: '1',
+  index: PUBLIC_INDEX,
+  wheels: [{ name: `${name}-1-${tag}.whl`, hashes: { sha256 } }],
   ...more
 })
 

@@ -137,7 +137,9 @@ test('the overrides of uv hold without a lock, and give dependencies their index
 })
 
 test('a package of a private index keeps its index, whose address providers do not learn', async (t) => {
-  const [pinned, main, extra] = [{ pinned: indexId(LAB) }, { main: [indexId(LAB)] }, { extra: [indexId(LAB)] }]
+  const pinned = { pinned: indexId(LAB) }
+  const main = { main: [indexId(LAB)] }
+  const extra = { extra: [indexId(LAB)] }
   const index = `[[tool.uv.index]]\nname = "lab"\nurl = "${LAB}"\n`
   const source = `[[tool.poetry.source]]\nname = "lab"\nurl = "${LAB}"\n`
   const cases: Array<[Record<string, string>, object]> = [
@@ -263,14 +265,16 @@ test('a project that is itself a package of providers is not replaced by theirs'
 })
 
 test('an explicit index of PyTorch serves its packages alone, through the owner’s mirror', async (t) => {
-  const [url, mirror] = ['https://download.pytorch.org/whl/cpu', 'https://mirror.example/cpu']
+  const url = 'https://download.pytorch.org/whl/cpu'
+  const mirror = 'https://mirror.example/cpu'
   const more = `[[tool.uv.index]]\nname = "cpu"\nurl = "${url}"\nexplicit = true\n[tool.uv.sources]\ntorch = { index = "cpu" }`
   const dir = projectFolder(t, { 'pyproject.toml': project('"torch", "tqdm"', more), 'a.py': 'import torch' })
   const found = await findProject(dir, RUN)
   t.deepEqual(linesIn(found), ['torch', `--extra-index-url ${url}`, 'tqdm'])
   const { sources = [], explicit } =
     optionalRequirementsIn(withOptionalRequirements('', found.packages?.text ?? '')) ?? {}
-  const [pip, mirrors] = [{ PIP_EXTRA_INDEX_URL: mirror }, new Map([[url, mirror]])]
+  const pip = { PIP_EXTRA_INDEX_URL: mirror }
+  const mirrors = new Map([[url, mirror]])
   t.deepEqual(sources.map(sourceFinder(pip, mirrors)), [{ index: mirror }])
   t.deepEqual(withoutExplicit(pip, explicit, mirrors), {})
 })

@@ -75,7 +75,8 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   const sets = [
     ...roots.flatMap((each) => [...setsOf(each, 'extra'), ...setsOf(each, 'group')]),
     ...Object.entries(isMember ? {} : lock.manifest['dependency-groups']).map(([name, some]) => ({
-      ...{ kind: 'group' as const, name },
+      kind: 'group' as const,
+      name,
       needs: some.map(({ name, marker, extras }) => ({ name, marker, extras }))
     }))
   ]

@@ -103,7 +103,8 @@ async function hashed(t: ExecutionContext, files: Record<string, Uint8Array | st
 }
 
 test('complete files are linked from the cache, `.complete` comes last, and a second run fetches nothing', async (t) => {
-  const [cache, set] = [await cacheOf(t), await hashed(t)]
+  const cache = await cacheOf(t)
+  const set = await hashed(t)
   const first = await lease(t, cache)
   const source = new GatedSource('requester', set)
   first.begin([datasetOf(set)], source)
@@ -138,7 +139,9 @@ test('complete files are linked from the cache, `.complete` comes last, and a se
 const FIVE = Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((name, seed) => [name, noise(16 * MIB, seed)]))
 
 test('all names and sizes are there before any byte, and a file that a program opens is fetched first', async (t) => {
-  const [gate, set, open] = [new TestGate(), await hashed(t, FIVE), Promise.withResolvers<void>()]
+  const gate = new TestGate()
+  const set = await hashed(t, FIVE)
+  const open = Promise.withResolvers<void>()
   const { data, begin, emitted } = await lease(t, await cacheOf(t), 1, nobody, gate)
   const source = new GatedSource('requester', set, async () => await open.promise)
   begin([datasetOf(set)], source)
@@ -164,7 +167,8 @@ test('all names and sizes are there before any byte, and a file that a program o
 })
 
 test('where programs cannot wait for a file, they start once the whole set is there', async (t) => {
-  const [set, open] = [await hashed(t), Promise.withResolvers<void>()]
+  const set = await hashed(t)
+  const open = Promise.withResolvers<void>()
   const { data, begin, events } = await lease(t, await cacheOf(t))
   begin([datasetOf(set)], new GatedSource('requester', set, async () => await open.promise))
   let isReady = false
@@ -179,7 +183,8 @@ test('where programs cannot wait for a file, they start once the whole set is th
 })
 
 test('if the gate breaks, the lease fails for a reason of this provider; a stop ends the waits of programs', async (t) => {
-  const [gate, set] = [new TestGate(), await hashed(t)]
+  const gate = new TestGate()
+  const set = await hashed(t)
   const { data, begin, failures } = await lease(t, await cacheOf(t), 1, nobody, gate)
   begin([datasetOf(set)], new GatedSource('requester', set, () => new Promise(() => {})))
   await data.ready(() => {})
@@ -191,7 +196,8 @@ test('if the gate breaks, the lease fails for a reason of this provider; a stop 
 })
 
 test('if the requester is away, the download goes on later and fetches only what is missing', async (t) => {
-  const [cache, set] = [await cacheOf(t), await hashed(t)]
+  const cache = await cacheOf(t)
+  const set = await hashed(t)
   const { data, begin, failures, emitted } = await lease(t, cache)
   const requester = { isAway: true, asks: 0 }
   const source = new GatedSource('requester', set, async (index) => {
@@ -211,7 +217,8 @@ test('if the requester is away, the download goes on later and fetches only what
 })
 
 test('a requester that is away is waited for, even before it has sent the list of files', async (t) => {
-  const [cache, set] = [await cacheOf(t), await hashed(t)]
+  const cache = await cacheOf(t)
+  const set = await hashed(t)
   const { begin, failures, emitted } = await lease(t, cache)
   const source = new GatedSource('requester', set)
   let asks = 0
@@ -317,7 +324,8 @@ test('a full cache and a list of files with another size than agreed fail the le
 })
 
 test('a full disk is a problem of the provider, so another one is tried', async (t) => {
-  const [cache, set] = [await cacheOf(t), await hashed(t)]
+  const cache = await cacheOf(t)
+  const set = await hashed(t)
   const full = await lease(t, cache)
   const blob = await cache.hold(set.sealed, 'other', 'requester')
   blob.write = async () => await Promise.reject(new BlobError(BlobErrorCode.diskFull, 'not enough disk space'))
@@ -327,7 +335,8 @@ test('a full disk is a problem of the provider, so another one is tried', async 
 })
 
 test('a stop ends downloads without a failure, and allows the cache to remove the data', async (t) => {
-  const [cache, set] = [await cacheOf(t), await hashed(t)]
+  const cache = await cacheOf(t)
+  const set = await hashed(t)
   const { data, begin, failures, events } = await lease(t, cache)
   const source = new GatedSource('requester', set, () => new Promise(() => {}))
   begin([datasetOf(set)], source)

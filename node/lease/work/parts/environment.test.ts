@@ -178,7 +178,8 @@ test('a failure also rejects the lock, and its cause says whether another provid
 })
 
 test('other members can have the wheels that the lock names, and this one asks them for theirs', async (t) => {
-  const [named, other] = ['ab'.repeat(32), 'cd'.repeat(32)]
+  const named = 'ab'.repeat(32)
+  const other = 'cd'.repeat(32)
   const lock = `x==1 --hash=sha256:${named}\n`
   const found = { sha256: named }
   let members: WheelMembers | undefined

@@ -39,8 +39,14 @@ async function lease(t: ExecutionContext, registries: string, isInRegistry = tru
         ({ host }) =>
           contacted.add(host)
     },
-    ...{ lease: 'j-0123456789abcdef/1', epoch: 7, job: 'j-0123456789abcdef', attempt: 1, name: '0123456789' },
-    ...{ folder: await scratch(t), requester: 'requester', clock: systemClock, emit: () => {} },
+    lease: 'j-0123456789abcdef/1',
+    job: 'j-0123456789abcdef',
+    attempt: 1,
+    name: '0123456789',
+    folder: await scratch(t),
+    requester: 'requester',
+    clock: systemClock,
+    emit: () => {},
     images: { registries: images, packages: { source: () => undefined } },
     privileged: { level: 'userns', connect: async () => await Promise.reject(new Error('nobody is there')) },
     bulk: {

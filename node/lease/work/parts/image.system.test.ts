@@ -56,7 +56,11 @@ const run = async (
   const reported = Promise.withResolvers<void>()
   if (onPreparing === undefined) reported.resolve()
   const image = new LeaseImage({
-    ...{ lease: name, name, privileged, layers, workDir: hasFiles === false ? sandboxes.newFolder() : spec.workDir },
+    lease: name,
+    name,
+    privileged,
+    layers,
+    workDir: hasFiles === false ? sandboxes.newFolder() : spec.workDir,
     info: () =>
       ({
         requester: owned?.requester ?? 'asker',

@@ -17,7 +17,9 @@ const moved: Privileged = {
 test('reports of the program are sent with the lease, and the last one is sent when the program has ended', async (t) => {
   const reports: Report[] = []
   const jobApi = new LeaseJobApi({
-    ...{ lease: 'j-0123456789abcdef/1', job: 'j-0123456789abcdef', attempt: 1 },
+    lease: 'j-0123456789abcdef/1',
+    job: 'j-0123456789abcdef',
+    attempt: 1,
     epoch: 7,
     name: 'x',
     self: 'me',
@@ -49,7 +51,9 @@ test('reports of the program are sent with the lease, and the last one is sent w
 test('a member learns when the job API of another one closes, and need not wait for it', async (t) => {
   const make = () =>
     new LeaseJobApi({
-      ...{ lease: 'j-0123456789abcdef/1', job: 'j-0123456789abcdef', attempt: 1 },
+      lease: 'j-0123456789abcdef/1',
+      job: 'j-0123456789abcdef',
+      attempt: 1,
       epoch: 7,
       name: 'x',
       self: 'lead',
@@ -59,7 +63,8 @@ test('a member learns when the job API of another one closes, and need not wait 
       emit: () => {},
       report: () => {}
     })
-  const [lead, member] = [make(), make()]
+  const lead = make()
+  const member = make()
   t.teardown(async () => await Promise.all([lead.close(), member.close()]))
   const listener = await hostNetwork.listen('x', `${net}.2.1`, 20_081)
   lead.mesh.serve(listener)

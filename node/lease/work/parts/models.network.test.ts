@@ -50,7 +50,11 @@ async function lease(
   const folder = await scratch(t)
   const failed = Promise.withResolvers<Error>()
   const data = new LeaseData({
-    ...{ lease: 'j-0123456789abcdef/1', epoch: 7, job: 'j-0123456789abcdef', attempt: 1, folder, name: '0123456789' },
+    lease: 'j-0123456789abcdef/1',
+    job: 'j-0123456789abcdef',
+    attempt: 1,
+    folder,
+    name: '0123456789',
     requester,
     privileged: {
       level: 'userns',
@@ -77,7 +81,8 @@ async function lease(
 }
 
 test('a model comes from the hub, is ready when it is complete, and is fetched once for all requesters', async (t) => {
-  const [hub, cache] = [await hubOf(t), await cacheOf(t)]
+  const hub = await hubOf(t)
+  const cache = await cacheOf(t)
   const first = await lease(t, hub, cache)
   first.begin()
   await first.ready()
@@ -137,7 +142,8 @@ test("a gated model comes through the requester, whose token reaches neither a p
 })
 
 test('a cached gated model is reused for its requester, but not for another who knows its digests', async (t) => {
-  const [hub, cache] = [await hubOf(t), await cacheOf(t)]
+  const hub = await hubOf(t)
+  const cache = await cacheOf(t)
   hub.models.set('a/b', { ...MODEL, isGated: true, token: 'hf_mine' })
   hub.models.set('a/public', { ...MODEL, files: { 'm.gguf': noise(WEIGHTS.length, 2) } })
   hub.own.useToken('hf_mine')

@@ -78,7 +78,8 @@ test('the duration of a step is written to the event log only if it succeeds', a
 
 test('an end that is held back counts only if the lease does not stop meanwhile', async (t) => {
   const outcome = { cause: EndCause.succeeded, exitCode: 0, signal: '', peer: 'me', detail: '', lastLines: [] }
-  const [running, stopped] = [testReports(1), testReports(1)]
+  const running = testReports(1)
+  const stopped = testReports(1)
   for (const { reports } of [running, stopped]) {
     reports.send({ type: 'programExited', outcome })
     reports.fail(EndCause.runtimeFailed, new Error('Ray died'))

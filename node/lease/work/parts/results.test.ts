@@ -27,9 +27,15 @@ function resultsWith(
     timeStep: async (_: string, work: () => Promise<unknown>) => await work()
   } as unknown as LeaseReports
   const results = new LeaseResults({
-    ...{ effect: { units: [] }, name: 'job' as never, files, reports, privileged: { oomKills: async () => 0 } },
+    effect: { units: [] },
+    name: 'job' as never,
+    files,
+    reports,
+    privileged: { oomKills: async () => 0 },
     ray: { packOutput: async ({ withoutWork = '' }) => (await pack(withoutWork)) as never },
-    ...{ maxOutputBytes: () => 100, over: new AbortController().signal, roomMs: 0 },
+    maxOutputBytes: () => 100,
+    over: new AbortController().signal,
+    roomMs: 0,
     ...more
   })
   return { results, notes }

@@ -4,12 +4,14 @@ import { LeaseSaving, type LeaseSavingOptions } from './saving.ts'
 
 /** What the log gets if the saver gives this answer to a flush. */
 async function problemsOfStop(answer: string, graceMs: number): Promise<string[]> {
-  const [stdin, stdout] = [new PassThrough(), new PassThrough()]
+  const stdin = new PassThrough()
+  const stdout = new PassThrough()
   stdin.on('data', (lines: Buffer) => {
     if (lines.includes('flush\n')) stdout.write(answer)
   })
   const saver = { stdin, stdout, exited: new Promise(() => {}) }
-  const [stopping, ended] = [new AbortController(), new AbortController()]
+  const stopping = new AbortController()
+  const ended = new AbortController()
   const problems: string[] = []
   const saving = new LeaseSaving({
     attempt: 1,
@@ -43,7 +45,11 @@ test('only a program that has run before is said to have no saved files', async 
     const stdout = new PassThrough().end('{"restored": ""}\n')
     const texts: string[] = []
     await new LeaseSaving({
-      ...{ attempt: 4, self: 'me', ended: new AbortController().signal, emit: () => {}, workdir: () => undefined },
+      attempt: 4,
+      self: 'me',
+      ended: new AbortController().signal,
+      emit: () => {},
+      workdir: () => undefined,
       info: () => ({ isElastic: true, members: ['me'], driver: 'me', storage: { holders } }),
       ray: { startSaver: async () => ({ stdin: new PassThrough(), stdout, exited: new Promise(() => {}) }) },
       onRestored: (text: string) => texts.push(text)

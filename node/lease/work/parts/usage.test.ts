@@ -3,8 +3,13 @@ import type { GpuSample } from '../../gpus/samples.ts'
 import { LeaseUsage } from './usage.ts'
 
 const unit = (name: string, model: string) => ({
-  ...{ unit: name, model, vramMib: 1, memoryGb: 24, claimed: false },
-  ...{ cpus: 2, memoryMib: 1024 }
+  unit: name,
+  model,
+  vramMib: 1,
+  memoryGb: 24,
+  claimed: false,
+  cpus: 2,
+  memoryMib: 1024
 })
 
 test('a lease measures its own GPUs, and the share of its cores and its memory', async (t) => {

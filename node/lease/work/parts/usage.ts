@@ -135,7 +135,8 @@ export class LeaseUsage {
   #dataPct(): number | undefined {
     const sets = this.#options.data()
     const sum = (count: (set: SetProgress) => number): number => sets.reduce((all, set) => all + count(set), 0)
-    const [have, size] = [sum(({ haveBytes }) => haveBytes), sum(({ sizeBytes }) => sizeBytes)]
+    const have = sum(({ haveBytes }) => haveBytes)
+    const size = sum(({ sizeBytes }) => sizeBytes)
     return have >= size ? undefined : Math.floor((have / size) * 100)
   }
 }

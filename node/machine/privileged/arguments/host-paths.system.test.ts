@@ -39,7 +39,8 @@ real(`${NEEDS} no descriptor of a host directory stays open, in the sandbox or i
 })
 
 real(`${NEEDS} a link in a store is no layer`, async (t) => {
-  const [store, canary] = [sandboxes.newFolder(), sandboxes.newFolder()]
+  const store = sandboxes.newFolder()
+  const canary = sandboxes.newFolder()
   for (const path of [join(canary, 'usr'), join(store, 'real')]) mkdirSync(path)
   symlinkSync(canary, join(store, 'link'))
   symlinkSync(canary, join(store, 'real/usr'))
@@ -49,7 +50,9 @@ real(`${NEEDS} a link in a store is no layer`, async (t) => {
 })
 
 real(`${NEEDS} a second attempt follows no link that the job has made since the first`, async (t) => {
-  const [store, data, canary] = [sandboxes.newFolder(), sandboxes.newFolder(), sandboxes.newFolder()]
+  const store = sandboxes.newFolder()
+  const data = sandboxes.newFolder()
+  const canary = sandboxes.newFolder()
   mkdirSync(join(store, 'one'))
   // It cannot be mounted, which shows only once the image is in the sandbox.
   symlinkSync('missing', join(data, 'set'))

@@ -15,7 +15,9 @@ const PUBLIC = '203.0.113.10'
 
 /** A host whose neighbor stands for the internet. */
 async function makeHost(t: ExecutionContext, letter: string) {
-  const [world, state, owner] = [await Underlay.create(2), tempFolder(), ownerName(letter)]
+  const world = await Underlay.create(2)
+  const state = tempFolder()
+  const owner = ownerName(letter)
   const host = new Member({ owner, stateDir: join(state.path, 'host'), namespacePath: world.path(0) })
   t.teardown(async () => {
     await host.call('sweep', [])
@@ -24,7 +26,8 @@ async function makeHost(t: ExecutionContext, letter: string) {
     state.remove()
   })
   await run(['ip', '-n', world.hosts[1] ?? '', 'addr', 'add', `${PUBLIC}/32`, 'dev', 'eth0'])
-  const [etc, work] = [join(state.path, 'etc'), join(state.path, 'work')]
+  const etc = join(state.path, 'etc')
+  const work = join(state.path, 'work')
   for (const folder of [etc, work]) mkdirSync(folder)
   const prelude = `set -e; mount -t overlay -o lowerdir=/etc,upperdir=${etc},workdir=${work} none /etc; sudo() { "$@"; }`
   const sh = (script: string): Promise<string> =>

@@ -8,7 +8,8 @@ import { until } from './wait.ts'
 function place(t: { teardown: (end: () => void) => void }) {
   const root = mkdtempSync(join(tmpdir(), 'swarm-remove-'))
   t.teardown(() => rmSync(root, { recursive: true, force: true }))
-  const [job, trash] = [join(root, 'job'), join(root, 'trash')]
+  const job = join(root, 'job')
+  const trash = join(root, 'trash')
   mkdirSync(join(job, 'in', 'ner'), { recursive: true })
   for (let index = 0; index < 500; index++) writeFileSync(join(job, 'in', `file-${index}`), '')
   return { job, trash }

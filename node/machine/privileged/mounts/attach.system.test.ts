@@ -65,10 +65,8 @@ real(`${NEEDS} only existing host folders can be attached, and only to /layer`, 
 })
 
 real(`${NEEDS} if the program that attaches folders is killed, the next call starts another one`, async (t) => {
-  const [one, other] = [
-    await sandboxes.create({ argv: ['/bin/sleep', '60'] }),
-    await sandboxes.create({ argv: ['/bin/sleep', '60'] })
-  ]
+  const one = await sandboxes.create({ argv: ['/bin/sleep', '60'] })
+  const other = await sandboxes.create({ argv: ['/bin/sleep', '60'] })
   const layer = join(state.path, 'shared')
   mkdirSync(layer)
   chmodSync(layer, 0o755)

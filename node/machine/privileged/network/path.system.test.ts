@@ -104,7 +104,9 @@ async function traffic(t: ExecutionContext, from: string, to: string, address: s
 
 /** A member of a job whose node runs in a namespace, with an open probe port. */
 async function memberIn(namespacePath: string, index: number) {
-  const [folder, owner, name] = [tempFolder(), ownerName('pq'[index]), jobName()]
+  const folder = tempFolder()
+  const owner = ownerName('pq'[index])
+  const name = jobName()
   const member = new Member({ owner, stateDir: folder.path, namespacePath })
   const names = namesOf(owner, name, folder.path)
   const probes = await openDatagrams(namespacePath, PROBE_PORT)

@@ -10,7 +10,8 @@ const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 
 /** Ports of the relay, one for each member. */
-const [PORT_A, PORT_B] = [51900, 51901]
+const PORT_A = 51900
+const PORT_B = 51901
 const MEMBER_PORT = 40000
 const PLENTY = 100_000_000
 

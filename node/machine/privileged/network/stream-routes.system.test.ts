@@ -10,11 +10,14 @@ import { createPrivileged } from '../privileged.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip
-const [OWN, OTHER, ECHO] = ['100.64.0.1', '100.64.0.2', 7]
+const OWN = '100.64.0.1'
+const OTHER = '100.64.0.2'
+const ECHO = 7
 
 for (const device of ['none', undefined] as const)
   real(`connections become streams ${device ? 'without' : 'beside'} WireGuard [needs root ${reason}]`, async (t) => {
-    const [state, name] = [tempFolder(), jobName()]
+    const state = tempFolder()
+    const name = jobName()
     const privileged = createPrivileged({ owner: ownerName('s'), stateDir: state.path, device })
     t.teardown(() => privileged.destroy(name).finally(state.remove))
     await privileged.createNetwork({ name, privateKey: randomBytes(32), listenPort: await new MeshPorts().take() })

@@ -84,7 +84,8 @@ for (const [label, level] of Object.entries(LEVELS)) {
 
   test(`${title} a job gets a built package in a venv of its own, from a private home`, async (t) => {
     const provider = providerOf(t)
-    const [venv, folder] = [join(provider.home, 'venv'), join(provider.home, 'build')]
+    const venv = join(provider.home, 'venv')
+    const folder = join(provider.home, 'build')
     execFileSync('/usr/bin/python3', ['-m', 'venv', '--without-pip', venv])
     provider.write({ 'venv/old': '', 'build/tool': `#!${venv}/bin/python\nimport sys; print(sys.prefix)` })
     provider.write({ [`venv/lib/${readdirSync(join(venv, 'lib')).join()}/site-packages/shared/__init__.py`]: '' })
@@ -106,7 +107,9 @@ for (const [label, level] of Object.entries(LEVELS)) {
 
   test(`${title} daemons end with their lease, with a killed node, and by a sweep without their supervisor`, async (t) => {
     const provider = providerOf(t)
-    const [first, second, third] = [await provider.job(), await provider.job(), await provider.job()]
+    const first = await provider.job()
+    const second = await provider.job()
+    const third = await provider.job()
     const daemons = [await daemonOf(first), await daemonOf(second), await daemonOf(third)] as const
     await provider.call('destroy', first.name)
     t.deepEqual(daemons.map(isAlive), [false, true, true])

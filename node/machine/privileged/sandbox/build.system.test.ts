@@ -33,7 +33,8 @@ await privileged.destroy(name)
 it(`${NEEDS} a build has the host's name servers, even if /etc/resolv.conf is a link to a file outside of /etc`, async (t) => {
   const { path, remove } = tempFolder()
   t.teardown(remove)
-  const [etc, elsewhere] = [join(path, 'etc'), join(path, 'resolvconf')]
+  const etc = join(path, 'etc')
+  const elsewhere = join(path, 'resolvconf')
   for (const folder of [etc, elsewhere, join(path, 'build')]) mkdirSync(folder)
   writeFileSync(join(elsewhere, 'resolv.conf'), 'nameserver 192.0.2.1\n')
   symlinkSync(join(elsewhere, 'resolv.conf'), join(etc, 'resolv.conf'))

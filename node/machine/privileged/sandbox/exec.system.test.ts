@@ -59,7 +59,8 @@ real(`${NEEDS} a program gets its environment, which is in no command line and i
 
 real(`${NEEDS} a program can open its output by name, and its log is whole and in order when it exits`, async (t) => {
   const { name, spec, destroy } = await sandboxes.create()
-  const [log, errors] = [`${spec.logFile}.out`, `${spec.logFile}.err`]
+  const log = `${spec.logFile}.out`
+  const errors = `${spec.logFile}.err`
   const run = async (line: string, more = {}): Promise<number | null> => {
     const program = { argv: ['/bin/sh', '-ec', line], env: { PATH: '/usr/bin:/bin' }, cwd: '/ray' }
     return (await (await privileged.exec(name, { ...program, stdout: log, ...more })).exited).code

@@ -25,7 +25,8 @@ os.chmod(".", 0)`
 real(
   '[needs root, bubblewrap, python3] folders nested deeper than the longest path do not keep a lease from ending',
   async (t) => {
-    const [state, work] = [tempFolder(), tempFolder()]
+    const state = tempFolder()
+    const work = tempFolder()
     const owner = ownerName('d')
     const privileged = createPrivileged({ owner, stateDir: state.path })
     const name = jobName()

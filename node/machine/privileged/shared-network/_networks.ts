@@ -16,7 +16,9 @@ export const stateDir = mkdtempSync('/tmp/swarm-shared-')
 chmodSync(stateDir, 0o755)
 ava.after.always(() => rmSync(stateDir, { recursive: true, force: true }))
 
-export const [A, B, HEAD] = ['100.64.0.1', '100.64.0.2', '100.64.255.1']
+export const A = '100.64.0.1'
+export const B = '100.64.0.2'
+export const HEAD = '100.64.255.1'
 
 export const PRELUDE = `
 import asyncio, errno, os, select, struct, subprocess, sys, time
@@ -53,7 +55,8 @@ export async function member(t: ExecutionContext, index: number): Promise<Member
 
 /** The first is the head. */
 export async function pair(t: ExecutionContext): Promise<[Member, Member]> {
-  const [a, b] = [await member(t, 1), await member(t, 2)]
+  const a = await member(t, 1)
+  const b = await member(t, 2)
   await a.network.assignAddresses([`${A}/16`, 'fd00::1/64', `${HEAD}/32`])
   await b.network.assignAddresses([`${B}/16`])
   await a.network.routeStreams([B], (address, port) => b.network.connect(port, address, A))

@@ -72,7 +72,8 @@ test.serial('every node finds all live adverts that fit, and holders do the matc
 })
 
 test.serial('every holder refuses an outdated advert, whoever stores it', async (t) => {
-  const [owner, thief] = [at(0), at(6)]
+  const owner = at(0)
+  const thief = at(6)
   const old = advertOf(owner, { seq: 11, priceMicroPerGpuHour: 1 })
   const newest = advertOf(owner, { seq: 12, priceMicroPerGpuHour: 9 })
   const raw = await rawNode()
@@ -99,7 +100,8 @@ test.serial('every holder refuses an outdated advert, whoever stores it', async 
 })
 
 test.serial('expired adverts are no longer found, and a tombstone removes one at once', async (t) => {
-  const [short, gone] = [at(3), at(4)]
+  const short = at(3)
+  const gone = at(4)
   await store(short, advertOf(short, { seq: 20, ttlMs: 500_000 }))
   t.true((await found(at(6))).includes(short.p2p.self))
   await store(gone, advertOf(gone, { seq: 20, ttlMs: 0, units: [] }), nodes.length)
@@ -153,7 +155,8 @@ test.serial('a lone node finds itself, and its advert spreads when peers arrive'
   await lone.p2p.start()
   t.is(await lone.p2p.advertise(advertOf(lone)), 1)
   t.deepEqual(await found(lone), [lone.p2p.self])
-  const [a, b] = [await makeNode({ bootstrap: lone.p2p.addrs() }), await makeNode({ bootstrap: lone.p2p.addrs() })]
+  const a = await makeNode({ bootstrap: lone.p2p.addrs() })
+  const b = await makeNode({ bootstrap: lone.p2p.addrs() })
   await Promise.all([a.p2p.start(), b.p2p.start()])
   t.teardown(() => stopAll([lone, a, b]))
   await until(() => connected(lone.p2p) === 2, 'joined')

@@ -3,7 +3,9 @@ import { defaultCrypto } from '@libp2p/noise/crypto'
 import test from 'ava'
 import { noiseCrypto } from './noise-crypto.ts'
 
-const [key, nonce, data] = [randomBytes(32), randomBytes(12), randomBytes(16)]
+const key = randomBytes(32)
+const nonce = randomBytes(12)
+const data = randomBytes(16)
 
 test('small and large messages are encrypted as libp2p does it, and can be read again', (t) => {
   for (const bytes of [0, 499, 500, 1200, 65_519]) {

@@ -97,8 +97,16 @@ export function createPulse(
     if (known !== undefined) return known
     const never = -Infinity
     const fresh: Activity = {
-      ...{ heardAt: monoMs(), askedAt: never, unansweredSince: undefined, answerMs: 0, watchedUntil: never },
-      ...{ drainedAt: never, acknowledgedAt: never, busyAt: never, countedFrom: never, bytes: 0 }
+      heardAt: monoMs(),
+      askedAt: never,
+      unansweredSince: undefined,
+      answerMs: 0,
+      watchedUntil: never,
+      drainedAt: never,
+      acknowledgedAt: never,
+      busyAt: never,
+      countedFrom: never,
+      bytes: 0
     }
     activities.set(connection, fresh)
     // `maConn` is private, so libp2p's version is pinned. Any received byte proves liveness, because a ping reply can

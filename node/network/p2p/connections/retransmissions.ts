@@ -8,7 +8,9 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 /** Linux's socket tables for this process's network namespace. */
 const TABLES = ['/proc/self/net/tcp', '/proc/self/net/tcp6']
 const ESTABLISHED = '01'
-const [IP4, IP6, TCP] = [0x04, 0x29, 0x06]
+const IP4 = 0x04
+const IP6 = 0x29
+const TCP = 0x06
 const MAPPED = '0000000000000000FFFF0000'
 
 /** The number of consecutive retransmissions to a TCP address. 0 if unknown. */

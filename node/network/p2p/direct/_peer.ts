@@ -43,7 +43,8 @@ async function send(relay: string, peer: string, megabytes: number): Promise<Sen
   )
   const stream = await node.dialProtocol(to, ECHO_PROTOCOL)
   const piece = randomBytes(1e6)
-  const [there, back] = [createHash('sha256'), createHash('sha256')]
+  const there = createHash('sha256')
+  const back = createHash('sha256')
   const sentAt = performance.now()
   const sending = (async () => {
     for (let count = 0; count < megabytes; count += 1) {

@@ -22,7 +22,8 @@ test.after.always(() => relay.stop())
 
 /** Two nodes with a relayed connection. */
 async function pair(t: { teardown: (end: () => Promise<void>) => void }) {
-  const [a, b] = [await startBehind(at), await startBehind(at)]
+  const a = await startBehind(at)
+  const b = await startBehind(at)
   t.teardown(a.stop)
   t.teardown(b.stop)
   await connectThrough(at, a.node, b.node.peerId)
@@ -61,7 +62,8 @@ test('a transfer between nodes with a relayed connection gets a direct one, and 
   await until(() => isOutdated(old), 'new streams are better')
   t.is(connectionsOf(a.node, b.node.peerId).filter(({ direct }) => direct).length, 1, 'both tried, one did it')
 
-  const [there, back] = [randomBytes(20e6), randomBytes(20e6)]
+  const there = randomBytes(20e6)
+  const back = randomBytes(20e6)
   const digests = Promise.withResolvers<string>()
   await b.node.handle('/test/both', async (stream, connection) => {
     t.true(connection.direct)
@@ -79,7 +81,8 @@ test('the second stream for data between two nodes behind routers is direct, and
   await first.p2p.start()
   const composed: Libp2p[] = []
   const options = { listen: [], bootstrap: first.p2p.addrs(), onComposed: (node: Libp2p) => void composed.push(node) }
-  const [a, b] = [await makeNode(options), await makeNode(options)]
+  const a = await makeNode(options)
+  const b = await makeNode(options)
   t.teardown(() => stopAll([first]))
   for (const { p2p } of [a, b]) await p2p.start()
   await until(() => b.p2p.reach().relays.length > 0, 'there is a relay')
@@ -166,7 +169,8 @@ test('a peer that falls silent is noticed within seconds, and does not keep a no
   t.teardown(() => peer.kill('SIGKILL'))
   const [id] = (await once(peer.stdout, 'data')) as [Buffer]
   const b = peerIdFromString(JSON.parse(id.toString()) as string)
-  const [a, other] = [await startBehind(at), await startBehind(at)]
+  const a = await startBehind(at)
+  const other = await startBehind(at)
   t.teardown(a.stop)
   for (const each of [a, other]) {
     await connectThrough(at, each.node, b)

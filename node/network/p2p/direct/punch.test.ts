@@ -42,7 +42,8 @@ test.serial('two nodes whose routers only let answers in find each other', async
   const clock = install()
   t.teardown(() => clock.uninstall())
   const connect = internet()
-  const [a, b] = [connect(HOME_A), connect(HOME_B)]
+  const a = connect(HOME_A)
+  const b = connect(HOME_B)
   const other = new Punch({ socket: b.socket, candidates: [HOME_A], secrets, isInitiator: false, signal })
   const punch = new Punch({
     socket: a.socket,

@@ -41,8 +41,10 @@ export class Punch {
     const key = Buffer.concat(secrets)
     const token = (kind: 'ask' | 'answer', byInitiator: boolean): Buffer =>
       createHmac('sha256', key).update(`${kind} ${byInitiator}`).digest().subarray(0, 20)
-    const [ask, answer] = [token('ask', isInitiator), token('answer', isInitiator)]
-    const [theirAsk, theirAnswer] = [token('ask', !isInitiator), token('answer', !isInitiator)]
+    const ask = token('ask', isInitiator)
+    const answer = token('answer', isInitiator)
+    const theirAsk = token('ask', !isInitiator)
+    const theirAnswer = token('answer', !isInitiator)
 
     this.#unlisten = socket.listen((bytes, from) => {
       const isAnswer = theirAnswer.equals(bytes)

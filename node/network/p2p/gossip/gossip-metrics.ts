@@ -54,7 +54,9 @@ export function gossipMetrics(registry: Registry, isOurs: (topic: string) => boo
   }
   const avgMinMax = (config: Config) => {
     const of = (how: string) => gauge({ ...config, name: `${config.name}_${how}` })
-    const [avg, min, max] = [of('avg'), of('min'), of('max')]
+    const avg = of('avg')
+    const min = of('min')
+    const max = of('max')
     const set = (labels: Labels | undefined, values: number[]): void => {
       if (values.length === 0) return
       const put = (to: typeof avg, value: number): void => to.set(labels ?? value, value)

@@ -45,7 +45,8 @@ test.serial('during a flood of 2,000 bad signatures a second few are checked, an
   const victim = await makeNode()
   await victim.p2p.start()
   const bootstrap = victim.p2p.addrs()
-  const [flooder, honest] = [await makeNode({ bootstrap }), await makeNode({ bootstrap })]
+  const flooder = await makeNode({ bootstrap })
+  const honest = await makeNode({ bootstrap })
   await Promise.all([flooder.p2p.start(), honest.p2p.start()])
   t.teardown(() => stopAll([flooder, honest, victim]))
   for (const { p2p } of [victim, flooder, honest]) p2p.subscribe([topic])

@@ -110,7 +110,8 @@ test.serial('a node without any address joins through what a source finds', asyn
 })
 
 test.serial('a network outlives the machines that its name once stood for', async (t) => {
-  const [first, second] = [await makeNode(), await makeNode()]
+  const first = await makeNode()
+  const second = await makeNode()
   await Promise.all([first.p2p.start(), second.p2p.start()])
   let listed = [...first.p2p.addrs(), '/ip4/127.0.0.1/tcp/1/p2p/12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA']
   const resolveTxt = async (name: string) => {

@@ -30,7 +30,8 @@ export async function natPmpRouter(t: ExecutionContext, loses = 0): Promise<{ po
     if (request.length === 2) answer.set(OUTSIDE.split('.').map(Number), 8)
     else {
       const protocol = request[1] === 1 ? 'udp' : 'tcp'
-      const [internal, lifetime] = [request.readUInt16BE(4), request.readUInt32BE(8)]
+      const internal = request.readUInt16BE(4)
+      const lifetime = request.readUInt32BE(8)
       request.copy(answer, 8, 4, 12)
       if (lifetime === 0) table.delete(`${protocol} ${internal}`)
       else table.set(`${protocol} ${internal}`, `${from.address}:${internal}`)

@@ -92,7 +92,8 @@ export async function servicesAt(location: URL, ownAddress: string, signal: Abor
   const bases = [valueOf(text, 'URLBase'), location.href].filter((base) => URL.canParse(base))
   const found = new Map<string, Control>()
   for (const fields of text.split(/<\/?(?:[\w-]{1,32}:)?service>/i)) {
-    const [service, path] = [valueOf(fields, 'serviceType'), valueOf(fields, 'controlURL')]
+    const service = valueOf(fields, 'serviceType')
+    const path = valueOf(fields, 'controlURL')
     if (!SERVICE.test(service) || path === '') continue
     for (const base of bases) {
       if (!URL.canParse(path, base)) continue

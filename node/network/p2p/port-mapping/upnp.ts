@@ -65,7 +65,8 @@ async function forward(
   lifetimeSeconds: number,
   signal: AbortSignal
 ): Promise<number> {
-  let [externalPort, lease] = [wanted.externalPort, lifetimeSeconds]
+  let externalPort = wanted.externalPort
+  let lease = lifetimeSeconds
   for (let tried = 0; ; tried++) {
     try {
       const fields = [

@@ -7,7 +7,8 @@ const SELF = '12D3KooWQF6Q3i1QkziJQ9mkNNcyFD8GPQz6R6oEvT75wgsVXm4v'
 const ma = (host: string, port = 4101) => multiaddr(`/ip4/${host}/tcp/${port}/p2p/${SELF}`)
 
 test('what peers found out is told: open addresses, and no closed ones except those of the settings', (t) => {
-  const [own, configured] = [ma('203.0.113.7'), ma('203.0.113.7', 443)]
+  const own = ma('203.0.113.7')
+  const configured = ma('203.0.113.7', 443)
   const addresses = createOwnAddresses(SELF, createAddressRules('public', [], [configured]), [configured], [own])
   const told = () => addresses.announce([own, configured]).map(String)
   t.deepEqual(told(), [configured, own].map(String))

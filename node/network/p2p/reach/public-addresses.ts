@@ -16,7 +16,8 @@ export function createPublicAddresses() {
   return {
     /** Records the observed address from a peer's identify message. */
     observed: ({ id, direction, status, remoteAddr }: Connection, observed: Multiaddr): void => {
-      const [from, address] = [publicIpv4(remoteAddr), publicIpv4(observed)]
+      const from = publicIpv4(remoteAddr)
+      const address = publicIpv4(observed)
       if (direction !== 'outbound' || status !== 'open' || from === undefined || address === undefined) return
       // Only a connection's first report counts, or a malicious peer could block one address after another.
       if (reports.has(id)) return

@@ -14,7 +14,10 @@ function judge(options: Partial<Parameters<typeof createReachability>[0]> = {}) 
   const connection = (from: string, direction: 'inbound' | 'outbound') =>
     ({ id: `${++ids}`, remotePeer: `peer-${ids}`, remoteAddr: ma(from), direction }) as unknown as Connection
   const evidence = createReachability({
-    ...{ profile: 'public', announced: () => [], isListening: true, interfaces: home },
+    profile: 'public',
+    announced: () => [],
+    isListening: true,
+    interfaces: home,
     ...options
   })
   return {

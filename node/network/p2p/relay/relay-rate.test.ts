@@ -13,7 +13,9 @@ test('a pair gets half of the rate, and all pairs together get the whole', async
       () => false
     )
   }
-  const [a, b, c] = [newPace(), newPace(), newPace()]
+  const a = newPace()
+  const b = newPace()
+  const c = newPace()
   t.true(await pass(a, 125_000), 'a burst of a quarter of a second')
   t.false(await pass(a, 1000))
   t.true(await pass(b, 124_000), 'others are not slowed down by it')

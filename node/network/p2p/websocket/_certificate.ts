@@ -5,7 +5,8 @@ export const HAS_OPENSSL = spawnSync('openssl', ['version']).error === undefined
 
 /** A self-signed certificate, which is also its own private CA. */
 export function makeCertificate(dir: string, name: string): { tlsCert: string; tlsKey: string } {
-  const [tlsCert, tlsKey] = [join(dir, 'cert.pem'), join(dir, 'key.pem')]
+  const tlsCert = join(dir, 'cert.pem')
+  const tlsKey = join(dir, 'key.pem')
   const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -addext subjectAltName=DNS:${name}`
   execFileSync('openssl', [...request.split(' '), '-keyout', tlsKey, '-out', tlsCert], { stdio: 'ignore' })
   return { tlsCert, tlsKey }

@@ -58,7 +58,8 @@ async function expectTransfer(t: ExecutionContext, from: P2p, to: P2p): Promise<
 test.serial(
   'nodes behind a proxy reach each other through a relay with only a WebSocket, and strangers stay out',
   async (t) => {
-    const [port, secret] = [await freePort(), randomBytes(SECRET_BYTES)]
+    const port = await freePort()
+    const secret = randomBytes(SECRET_BYTES)
     const common = { secret, profile: 'public', relayMbps: 1000 } as const
     const hub = await start(t, {
       ...common,
@@ -83,7 +84,8 @@ const withOpenssl = HAS_OPENSSL ? test.serial : test.serial.skip
 withOpenssl('[needs openssl] a wrong password and an untrusted certificate each get one sentence', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-tls-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
-  const [port, files] = [await freePort(), makeCertificate(dir, 'hub.test')]
+  const port = await freePort()
+  const files = makeCertificate(dir, 'hub.test')
   const listen = [`/ip4/127.0.0.1/tcp/${port}/tls/ws`]
   await t.throwsAsync(makeNode({ listen }), { message: /needs --tls-cert/ })
   await start(t, { listen, announce: ['/dns/hub.test/tcp/443/tls/ws'], webSockets: files })

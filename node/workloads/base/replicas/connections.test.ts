@@ -19,7 +19,8 @@ test('a connection that the program has closed gets no further request', async (
 })
 
 test('a request that the program drops is sent again once, however many connections are idle', async (t) => {
-  const [held, allCame] = [new Array<ServerResponse>(), Promise.withResolvers<void>()]
+  const held = new Array<ServerResponse>()
+  const allCame = Promise.withResolvers<void>()
   let posts = 0
   const server = createServer((req, res) => {
     if (req.method === 'POST') {

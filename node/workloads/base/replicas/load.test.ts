@@ -119,7 +119,8 @@ test('one long answer among twenty does not make a replica look slow', (t) => {
 
 test('a request is counted until it is over, however often that is said', (t) => {
   const load = new Load(() => 0)
-  const [one, two] = [load.begin(), load.begin()]
+  const one = load.begin()
+  const two = load.begin()
   one.end()
   one.end()
   t.is(load.outstanding, 1)
@@ -132,7 +133,8 @@ test('the mean counts a request for as long as it takes, also a short one betwee
   const { load } = all[0]!
   clock.ms = 1000
   t.is(load.takeMean(), 0)
-  const [long, short] = [load.begin(), load.begin()]
+  const long = load.begin()
+  const short = load.begin()
   clock.ms = 1250
   short.end()
   clock.ms = 2000

@@ -103,7 +103,8 @@ export class Load {
 
   begin(): InFlightRequest {
     const startedAt = this.#now()
-    let [isAnswered, isOver] = [false, false]
+    let isAnswered = false
+    let isOver = false
     this.#count(1)
     const inFlight: InFlightRequest = {
       answered: () => {

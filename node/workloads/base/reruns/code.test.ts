@@ -8,8 +8,14 @@ import { digestOfCode } from './code.ts'
 // The keys of stored maps and pipelines were made that way.
 test('the digest of code is that of an archive without the unused files', async (t) => {
   const dir = await writeSet(await scratch(t), {
-    ...{ 'train.py': 'import lib.model', 'lib/model.py': '', 'evaluate.py': 'x', 'tools/plot.py': 'y', keys: 'k' },
-    ...{ '.swarmignore': '!__pycache__\n!*.pyc\n', 'lib/__pycache__/deep/model.pyc': 'c', 'steps.yaml': 's' }
+    'train.py': 'import lib.model',
+    'lib/model.py': '',
+    'evaluate.py': 'x',
+    'tools/plot.py': 'y',
+    keys: 'k',
+    '.swarmignore': '!__pycache__\n!*.pyc\n',
+    'lib/__pycache__/deep/model.pyc': 'c',
+    'steps.yaml': 's'
   })
   const options = { into: await scratch(t), alsoFrom: [await writeSet(await scratch(t), { 'own/worker.py': 'w' })] }
   const pack = async (...without: string[]): Promise<string> =>

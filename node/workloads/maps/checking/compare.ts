@@ -36,7 +36,8 @@ export function isClose(one: string, other: string, tolerance: number): boolean 
   if (one.replaceAll(NUMBER, '0') !== other.replaceAll(NUMBER, '0')) return false
   const others = other.match(NUMBER) ?? []
   return (one.match(NUMBER) ?? []).every((text, at) => {
-    const [a, b] = [Number(text), Number(others[at])]
+    const a = Number(text)
+    const b = Number(others[at])
     return Math.abs(a - b) <= tolerance * Math.max(Math.abs(a), Math.abs(b))
   })
 }

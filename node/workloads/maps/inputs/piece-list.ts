@@ -122,7 +122,8 @@ async function linesPart({ file, each, header }: Extract<Source, { type: 'lines'
   const hasQuotedFields = isTable(file) && (header === true || /\.csv$/i.test(file.name))
   const starts: number[] = [0]
   const keys: bigint[] = []
-  let [lines, at] = [-headerLines, 0]
+  let lines = -headerLines
+  let at = 0
   let encoding: Encoding = 'utf-8'
   let findLines: LineFinder | undefined
   let rest: Buffer[] = []

@@ -165,7 +165,8 @@ export async function leftOutOfInputs(words: readonly string[], place: PatternPl
 }
 
 function numbersIn(word: string, from: string, to: string): Source {
-  const [first, last] = [Number(from), Number(to)]
+  const first = Number(from)
+  const last = Number(to)
   if (first > last) throw wrong(`${word} is a descending range: write ${to}..${from}`)
   if (last - first >= MAX_PIECES)
     throw wrong(`${word} has more than ${MAX_PIECES} pieces: process several inputs per piece`)

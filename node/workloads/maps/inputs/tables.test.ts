@@ -31,7 +31,8 @@ test('each chunk of a table has the header and whole rows, also in UTF-16', asyn
 })
 
 test('another header makes every piece another one', async (t) => {
-  const [before, after] = [await cut(t, 'a,b\n1,2\n3,4\n5,6\n'), await cut(t, 'b,a\n1,2\n3,4\n5,6\n')]
+  const before = await cut(t, 'a,b\n1,2\n3,4\n5,6\n')
+  const after = await cut(t, 'b,a\n1,2\n3,4\n5,6\n')
   t.is(new Set([...before.keys, ...after.keys]).size, 4)
 })
 

@@ -35,7 +35,8 @@ interface Inputs {
  * with the last one, or names new files in place of files that still exist.
  */
 export function isOtherWork(before: Inputs, now: Inputs): boolean {
-  const [old, current] = [namesIn(before.sources), namesIn(now.sources)]
+  const old = namesIn(before.sources)
+  const current = namesIn(now.sources)
   const isDisjoint = ![...current].some((name) => old.has(name)) && !haveCommonNumbers(before.sources, now.sources)
   // The same pattern is a re-run, even if all of its files were replaced.
   if (isDisjoint && JSON.stringify(before.inputs) !== JSON.stringify(now.inputs)) return true

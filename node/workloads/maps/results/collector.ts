@@ -100,7 +100,8 @@ export class Collector {
       if (all.length === 0) return
       const outcomes: Outcome[] = []
       for (const final of all) {
-        const [owner, placed] = [randomUUID(), new Map<string, string>()]
+        const owner = randomUUID()
+        const placed = new Map<string, string>()
         await this.#insist(async () => void outcomes.push(await this.#place(final, owner, placed)))
       }
       await this.#insist(async () => {

@@ -105,7 +105,8 @@ export class Outputs {
 
   /** Appends the outputs that are next in order. Those that arrived one after the other are copied at once. */
   async arrange(): Promise<void> {
-    let [from, to] = [0, 0]
+    let from = 0
+    let to = 0
     let next = this.#next
     const copy = async (): Promise<void> => {
       await this.#copy(from, to, this.#ordered)

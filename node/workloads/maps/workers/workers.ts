@@ -97,7 +97,13 @@ export class Workers {
     this.#options = options
     const setup = asReplicaSet(options)
     this.#replicas = new ReplicaSet({
-      ...{ node, folder, results: logs, wanted, now, onChange, giveUp },
+      node,
+      folder,
+      results: logs,
+      wanted,
+      now,
+      onChange,
+      giveUp,
       setup: () => setup,
       beforeStop: async (job) => await this.#linked.get(job)?.link.endLoop()
     })
@@ -218,7 +224,12 @@ export class Workers {
     const provider = this.#nameOf(replica)
     if (isWrong(provider)) return void replica.leave(WRONG)
     const link = new WorkerLink({
-      ...{ replica, list, arriving, isWanted, onNoInput, signal: over.signal },
+      replica,
+      list,
+      arriving,
+      isWanted,
+      onNoInput,
+      signal: over.signal,
       command: setup.job.command,
       onWarning: this.#options.onWarning,
       onLoopProblem: this.#options.onLoopProblem,
@@ -316,7 +327,9 @@ function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSe
   const needs = maxCostMicro === undefined ? job.needs : { ...job.needs, limitUnit: job.needs.limitUnit ?? CREDITS }
   const origin = { ...job.origin, inputList: join(folder.dir, INPUT_LIST), results: resultPaths }
   return {
-    ...{ name, openedAt, generation: 1 },
+    name,
+    openedAt,
+    generation: 1,
     // A map has many jobs, so their ends cause no notifications.
     job: {
       ...job,

@@ -28,7 +28,8 @@ export async function findCaller(
   { headers }: IncomingMessage
 ): Promise<Caller | Refusal> {
   const given = headers.authorization?.replace(/^Bearer /i, '') ?? String(headers['x-api-key'] ?? '')
-  const [own, bytes] = [Buffer.from(key), Buffer.from(given)]
+  const own = Buffer.from(key)
+  const bytes = Buffer.from(given)
   // Everybody may know how long keys are.
   if (bytes.length === own.length && timingSafeEqual(bytes, own)) return listener === 'loopback' ? {} : WRONG_LISTENER
   const guest = await keys.find(given)

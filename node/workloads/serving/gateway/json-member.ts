@@ -100,7 +100,8 @@ function endOfLongString(json: Buffer, from: number): number {
 }
 
 function withoutSpaces(json: Buffer, from: number, to: number): Pick<Place, 'start' | 'end'> {
-  let [start, end] = [from, to]
+  let start = from
+  let end = to
   while ((json[start] ?? 0xff) <= 0x20) start += 1
   while ((json[end - 1] ?? 0xff) <= 0x20) end -= 1
   return { start, end }

@@ -41,7 +41,8 @@ export class Pace {
   /** How many requests at one time are answered the soonest altogether. */
   get most(): number {
     for (let at = FIRST; at < LEVELS; at++) {
-      const [beforeMs, tookMs] = [this.#msPerToken(at - 1), this.#msPerToken(at)]
+      const beforeMs = this.#msPerToken(at - 1)
+      const tookMs = this.#msPerToken(at)
       if (tookMs === undefined) return 2 ** at
       if (beforeMs !== undefined && 2 * beforeMs < WORTH * tookMs) return 2 ** (at - 1)
     }

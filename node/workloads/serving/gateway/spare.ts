@@ -9,14 +9,20 @@ import { Pace } from './pace.ts'
 
 /** How often places are looked for while lines wait and nothing else happens. */
 const TICK_MS = 1000
-/** After an answer, the next question is expected for so long, or for the time of some lines if that is longer. */
-const [QUIET_MS, QUIET_LINES] = [2_000, 5]
-/** Or for some times the usual pause between two questions, of which longer ones count as this. */
-const [QUIET_PAUSES, MAX_PAUSE_MS] = [2, 10_000]
+/** A replica is quiet once it has had no interactive request for the longest of the next three times. */
+const QUIET_MS = 2_000
+/** In multiples of the mean duration of a batch line. */
+const QUIET_LINES = 5
+/** In multiples of the usual pause between two interactive requests. */
+const QUIET_PAUSES = 2
+/** Longer pauses count as this. */
+const MAX_PAUSE_MS = 10_000
 /** Weight of the last pause if it is shorter than those before. A longer one counts at once. */
 const PAUSE_WEIGHT = 0.1
-/** After this time without a place a line gets one all the same, or after the time of some lines if that is longer. */
-const [STARVED_MS, STARVED_LINES] = [60_000, 10]
+/** A batch line runs without spare capacity once it has waited for the longer of the next two times. */
+const STARVED_MS = 60_000
+/** In multiples of the mean duration of a batch line. */
+const STARVED_LINES = 10
 /** Weight of the last line in the mean times of lines. */
 const LAST_WEIGHT = 0.1
 /** Another replica for batches has to work so many times as long as it takes to start. */
@@ -172,7 +178,8 @@ export class Spare {
     const { load } = line.backend
     this.#lines.add(line)
     load.lines += 1
-    const [beganAt, before] = [this.#now(), load.underWay]
+    const beganAt = this.#now()
+    const before = load.underWay
     const end = (tokens?: number): void => {
       const together = (before + load.underWay) / 2
       if (!this.#drop(line)) return

@@ -24,7 +24,9 @@ function task(lab: Ranks, name: string, seed: number, weights: string, report: (
 }
 
 async function compare(loss: Loss, mode: Mode, steps: number): Promise<{ one: number; own: number; kept: number }> {
-  const [one, ddp, own] = [await loss('ddp', 1, steps), await loss('ddp', 4, steps), await loss(mode, 4, steps)]
+  const one = await loss('ddp', 1, steps)
+  const ddp = await loss('ddp', 4, steps)
+  const own = await loss(mode, 4, steps)
   return { one, own, kept: (one - own) / (one - ddp) }
 }
 

@@ -25,7 +25,8 @@ test('a lead of 0.3.0 that merges the logs of ranks with marks loses no line of 
   const printed = ['', '']
   const sink = (at: number) => ({ write: (bytes: string | Uint8Array) => void (printed[at] += bytes.toString()) })
   const printer = byStream(programOutput(sink(0), sink(1), true), programOutput(sink(1), sink(1), true), true)
-  const [zero, one] = ['(rank 0, ip=100.64.0.1) ', '(rank 1, ip=100.64.0.2) ']
+  const zero = '(rank 0, ip=100.64.0.1) '
+  const one = '(rank 1, ip=100.64.0.2) '
   const [warning, rest] = markAsStderr(Buffer.from('warning\n')).toString().split('\n')
   printer.write(Buffer.from(`${one}${warning}\n${zero}result\n${one}${rest}done\n`))
   printer.end()

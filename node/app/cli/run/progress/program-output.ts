@@ -42,7 +42,9 @@ export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write
 
 /** Gives each stream of a log with marks to its own printer. */
 export function byStream(stdout: LogPrinter, stderr: LogPrinter, hasRanks: boolean): LogPrinter {
-  let [printer, wasStderr, isLineStart] = [stdout, false, true]
+  let printer = stdout
+  let wasStderr = false
+  let isLineStart = true
   const splitter = new StreamSplitter((bytes, isStderr) => {
     // A lead of 0.3.0 leaves the marks of other ranks within its lines, where they may enclose anybody's stdout.
     if (isStderr !== wasStderr) printer = isStderr && (isLineStart || !hasRanks) ? stderr : stdout

@@ -42,7 +42,8 @@ export class SourceStore {
 
   /** @returns `folder` holds the files that `fill` has written, in `SENT_FOLDER/id` */
   async add(fill: (into: string) => Promise<unknown>): Promise<{ id: string; folder: string }> {
-    const [into, entry] = [await this.scratch(), await this.scratch()]
+    const into = await this.scratch()
+    const entry = await this.scratch()
     await fill(into)
     const contents: unknown[] = []
     for (const { path, type } of await entriesIn(into)) {

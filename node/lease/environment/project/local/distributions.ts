@@ -86,7 +86,8 @@ function readEggLink(path: string): Distribution | undefined {
 /** Undefined for the remains of an interrupted installation, which pip renames to begin with `~`. */
 function readInfo(info: string, metadata: string): Distribution | undefined {
   const [head = ''] = metadata.split(/\r?\n\r?\n/, 1)
-  const [[name], [version]] = [fieldsIn(head, 'Name'), fieldsIn(head, 'Version')]
+  const [name] = fieldsIn(head, 'Name')
+  const [version] = fieldsIn(head, 'Version')
   if (name === undefined || version === undefined || /\/~[^/]*$/.test(info)) return undefined
   const read = (file: string): string => peekText(join(info, file))
   const installer = read('INSTALLER').trim().toLowerCase()

@@ -27,7 +27,9 @@ export async function buildInputs(
   const { image, packages, requirements, indexes, versions } = info() ?? {}
   const timeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
   return {
-    ...{ egress: effect.egress, withoutRay: effect.withoutRay, python: effect.python },
+    egress: effect.egress,
+    withoutRay: effect.withoutRay,
+    python: effect.python,
     ...(needsOtherRay(info() ?? {}) && { otherRay: true }),
     variables: Object.entries(variables).toSorted(([a], [b]) => (a < b ? -1 : 1)),
     environment: [project ?? requirements?.sha256, image?.manifest.sha256, packages?.manifest.sha256],

@@ -84,12 +84,16 @@ export class SetupScript {
       (name) => !script.includes(name)
     )
     return {
-      ...{ argv: ['/bin/sh', '-c', shellScript(root), 'setup', script], cwd: Inside.work, logFile, headAddress },
+      argv: ['/bin/sh', '-c', shellScript(root), 'setup', script],
+      cwd: Inside.work,
+      logFile,
+      headAddress,
       env: Object.fromEntries(Object.entries(env).filter(([name]) => !hidden.includes(name))),
       own: {
         ...indexVariables(),
         // Their caches would double the size of the result.
-        ...{ PIP_NO_CACHE_DIR: '1', UV_NO_CACHE: '1' },
+        PIP_NO_CACHE_DIR: '1',
+        UV_NO_CACHE: '1',
         TMPDIR: root + SCRATCH,
         SWARM_NODE_RANK: String(network.members.find(({ peer }) => peer === self)?.rank ?? 0),
         SWARM_NUM_NODES: String(network.members.length),
@@ -126,7 +130,10 @@ export class SetupScript {
     const { info, lock } = this.#options
     const { data = [] } = info() ?? {}
     return setupKey(this.#options, {
-      ...{ argv, files, inputs: this.#setup.inputs, lock: await lock() },
+      argv,
+      files,
+      inputs: this.#setup.inputs,
+      lock: await lock(),
       data: data.map(({ name, manifest }) => `${name}=${manifest.sha256}`).toSorted(),
       ...(await buildInputs(this.#options, { ...own, ...env }))
     })

@@ -191,9 +191,12 @@ function swap(dir: string, link: string): void {
 
 /** Repeats a call while a directory and a link change places, until it has both worked and failed several times. */
 async function race(kind: string, call: (dir: string) => Promise<string>): Promise<void> {
-  for (let [worked, failed] = [0, 0]; worked < 3 || failed < 3; ) {
+  let worked = 0
+  let failed = 0
+  while (worked < 3 || failed < 3) {
     assert(worked + failed < 2000, `${worked} calls have worked, and ${failed} have failed`)
-    const [dir, link] = [newDirectory(kind), linkTo(CANARY, kind)]
+    const dir = newDirectory(kind)
+    const link = linkTo(CANARY, kind)
     if ((worked + failed) % 2 === 1) swap(dir, link)
     using _ = setInterval(swap, 1 + (failed % 40), dir, link)
     const seen = await call(dir).catch(() => undefined)
@@ -204,7 +207,8 @@ async function race(kind: string, call: (dir: string) => Promise<string>): Promi
 }
 
 async function swaps(name: string): Promise<void> {
-  const [workDir, venv] = [newDirectory('work'), newDirectory('pythons')]
+  const workDir = newDirectory('work')
+  const venv = newDirectory('pythons')
   writeFileSync(join(workDir, 'own'), '')
   await verbs.createSandbox(sandbox(name, { workDir, venv, readOnly: [venv] }))
   // These two are named in one call, and used in later ones.

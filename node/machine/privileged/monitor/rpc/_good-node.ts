@@ -11,7 +11,9 @@ import { isSandboxed } from '../../sandbox/spawn-closed.ts'
 import { build, newDirectory, newNetwork, output, program, sandbox, scenario, verbs } from './_stand-in.ts'
 import { monitorConnection } from './connection.ts'
 
-const [OWN, OTHER, ECHO] = ['100.64.0.1', '100.64.0.2', 7]
+const OWN = '100.64.0.1'
+const OTHER = '100.64.0.2'
+const ECHO = 7
 const BULK = randomBytes(4 << 20)
 
 async function programs(name: string): Promise<void> {

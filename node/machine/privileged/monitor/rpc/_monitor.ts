@@ -16,7 +16,8 @@ export async function monitorOf(t: ExecutionContext, ...args: string[]) {
   const folder = tempFolder()
   const root = realpathSync(folder.path)
   const port = await new MeshPorts().take()
-  const [owner, stateDir] = [ownerName('m'), join(root, 'data', 'host')]
+  const owner = ownerName('m')
+  const stateDir = join(root, 'data', 'host')
   const canaries = [join(root, 'canary'), join(stateDir, 'canary')]
   for (const dir of canaries) {
     mkdirSync(dir, { recursive: true })

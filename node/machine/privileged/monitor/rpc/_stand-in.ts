@@ -35,7 +35,8 @@ export function program(script: string): ExecSpec {
 export function build(script: string): BuildSpec {
   const { name, limits } = sandboxSpec(jobName(), '/')
   const { argv, env } = program(script)
-  const [folder, logFile] = [newDirectory('layers'), join(newDirectory('layers'), 'log')]
+  const folder = newDirectory('layers')
+  const logFile = join(newDirectory('layers'), 'log')
   return { name, limits, argv, env, folder, logFile, readOnly: [], isOffline: true }
 }
 

@@ -99,7 +99,8 @@ real(`${NEEDS} a node cannot use the name of another node's job`, async (t) => {
 
 test('a node keeps its name on the host when its key changes, and a copy of its directory does not', (t) => {
   const { path: root, remove } = tempFolder()
-  const [path, copy] = [join(root, 'host'), join(root, 'copy')]
+  const path = join(root, 'host')
+  const copy = join(root, 'copy')
   t.teardown(remove)
   t.deepEqual([pinnedOwner(path, () => 'first'), pinnedOwner(path, () => 'second')], ['first', 'first'])
   cpSync(path, copy, { recursive: true })
