@@ -27,6 +27,7 @@ const CHECKS: Check[] = [
   },
   { name: 'lockfile', run: () => checkLockfile(readLockfile()) },
   { name: 'lint', run: () => tool('oxlint', ['--type-aware', '--deny-warnings']) },
+  { name: 'squeezed lines', run: () => tool('biome', ['lint', '.']) },
   { name: 'types', run: () => tool('tsc', ['--project', '.']) },
   { name: 'Python: lint and types', run: pythonProblems },
   { name: 'C: warnings', run: nativeProblems },

@@ -41,7 +41,6 @@ export function liveLines(sink: Sink): LiveLines {
 function cut(line: string, width: number): string {
   let shown = 0
   let result = ''
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: colours
   for (const part of line.split(/(\u001b\[[0-9;]*m)/)) {
     if (part.startsWith('\u001b[')) result += part
     else {
