@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { type Browser, chromium } from 'playwright-core'
-import { DOWNLOAD_MS, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
+import { DOWNLOAD_MS, downloadWheels } from '../../node/lease/environment/_downloads.ts'
+import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, PATIENT_FLAGS, Stage, test as it } from './_stage.ts'
 import { inNamespace } from './process.ts'
@@ -23,9 +24,8 @@ test.before(async (t) => {
   if (isMissing) return
   t.timeout(DOWNLOAD_MS)
   folder = mkdtempSync(join(tmpdir(), 'swarm-jupyterlab-test-'))
-  const index = indexOf(await downloadWheels('jupyterlab>=4.4,<5'))
-  const env = (): Record<string, string> => ({ ...index, SWARM_ENVIRONMENTS_DIR: join(folder, 'environments') })
-  stage = await Stage.up({ providers: 2, requesters: 1, seed: 47, memoryMib: 4000, env })
+  const packages = await keptEnvironments('jupyterlab', await downloadWheels('jupyterlab>=4.4,<5'))
+  stage = await Stage.up({ providers: 2, requesters: 1, seed: 47, memoryMib: 4000, env: () => packages })
   // The node listens on the loopback of its own namespace, so the browser runs there too.
   const executablePath = join(folder, 'chromium')
   writeFileSync(

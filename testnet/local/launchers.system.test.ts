@@ -1,24 +1,20 @@
 /** The real MPICH, Open MPI and JAX on two providers. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { DOWNLOAD_MS, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
+import { DOWNLOAD_MS, downloadWheels } from '../../node/lease/environment/_downloads.ts'
+import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 
-let folder = ''
 let stage: Stage
 test.before(async (t) => {
   if (NEEDS.includes(':')) return
   t.timeout(DOWNLOAD_MS)
-  folder = mkdtempSync(join(tmpdir(), 'swarm-launchers-test-'))
-  const index = indexOf(await downloadWheels('mpi4py\nmpich\nopenmpi\njax'))
-  const env = (): Record<string, string> => ({ ...index, SWARM_ENVIRONMENTS_DIR: join(folder, 'environments') })
-  stage = await Stage.up({ providers: 2, requesters: 1, seed: 152, memoryMib: 1500, env })
+  const packages = await keptEnvironments('launchers', await downloadWheels('mpi4py\nmpich\nopenmpi\njax'))
+  stage = await Stage.up({ providers: 2, requesters: 1, seed: 152, memoryMib: 1500, env: () => packages })
 })
 test.after.always(async () => {
   await (stage as Stage | undefined)?.down()
-  if (folder !== '') rmSync(folder, { recursive: true, force: true })
 })
 
 async function run(program: string, packages: string[], ...words: string[]) {

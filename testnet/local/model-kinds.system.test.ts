@@ -6,7 +6,8 @@ import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { PROGRAMS } from '../../node/app/engines/engine.ts'
 import { whyAway } from '../../node/files/models/_public-hub.ts'
-import { DOWNLOAD_MS, downloadModel, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
+import { DOWNLOAD_MS, downloadModel, downloadWheels } from '../../node/lease/environment/_downloads.ts'
+import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
 import { HUB_ENV, startHubs } from './_hubs.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
@@ -33,11 +34,8 @@ test.before(async (t) => {
   const wheels = await downloadWheels(...['speech', 'transcription', 'texts'].map(requirementsOf))
   models = await Promise.all(MODELS.map(async ([model, paths]) => await downloadModel(model, paths)))
   folder = mkdtempSync(join(tmpdir(), 'swarm-kinds-test-'))
-  const env = (): Record<string, string> => ({
-    ...indexOf(wheels),
-    SWARM_ENVIRONMENTS_DIR: join(folder, 'environments'),
-    ...HUB_ENV
-  })
+  const packages = await keptEnvironments('model-kinds', wheels)
+  const env = (): Record<string, string> => ({ ...packages, ...HUB_ENV })
   stage = await Stage.up({ providers: 1, requesters: 1, seed: 67, memoryMib: 7000, env })
   hubs = await startHubs(stage.testnet, ...models)
 })

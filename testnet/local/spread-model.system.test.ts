@@ -1,12 +1,12 @@
 /** llama.cpp with a real model that is spread over two providers. */
 import type { ChildProcess } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { execa } from 'execa'
 import { PROGRAMS } from '../../node/app/engines/engine.ts'
-import { cached, DOWNLOAD_MS, downloadWheels, indexOf, pythonOfJobs } from '../../node/lease/environment/_downloads.ts'
+import { cached, DOWNLOAD_MS, downloadWheels, pythonOfJobs } from '../../node/lease/environment/_downloads.ts'
+import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
 import type { ServiceView } from '../../node/workloads/serving/setup.ts'
 import { HUB_ENV, startHubs } from './_hubs.ts'
 import { TIMEOUT_MS } from './_running.ts'
@@ -18,7 +18,6 @@ import { inNamespace } from './process.ts'
 const NAME = 'smollm2-GGUF'
 const GET_MODEL = join(import.meta.dirname, '../examples/serve/get_model.py')
 
-let folder = ''
 let stage: Stage
 let hubs: ChildProcess[] = []
 test.before(async (t) => {
@@ -28,19 +27,14 @@ test.before(async (t) => {
   const model = await cached(NAME, readFileSync(GET_MODEL, 'utf8'), async (into, cancelSignal) => {
     await execa(await pythonOfJobs(), [GET_MODEL, into], { cancelSignal })
   })
-  folder = mkdtempSync(join(tmpdir(), 'swarm-spread-test-'))
-  const env = (): Record<string, string> => ({
-    ...indexOf(wheels),
-    SWARM_ENVIRONMENTS_DIR: join(folder, 'environments'),
-    ...HUB_ENV
-  })
+  const packages = await keptEnvironments('spread-model', wheels)
+  const env = (): Record<string, string> => ({ ...packages, ...HUB_ENV })
   stage = await Stage.up({ providers: 2, requesters: 1, seed: 59, memoryMib: 4000, env })
   hubs = await startHubs(stage.testnet, model)
 })
 test.after.always(async () => {
   for (const hub of hubs) hub.kill()
   await (stage as Stage | undefined)?.down()
-  if (folder !== '') rmSync(folder, { recursive: true, force: true })
 })
 
 it(`${NEEDS} a model answers from two providers, each of which has a part of its layers`, async (t) => {

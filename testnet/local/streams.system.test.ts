@@ -1,10 +1,10 @@
 /** Jobs whose members use streams. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import test, { type ExecutionContext } from 'ava'
+import type { ExecutionContext } from 'ava'
 import type { JobNetwork } from '../../node/jobs/job.ts'
 import { DOWNLOAD_MS, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
-import { tempFolder } from '../../node/machine/privileged/_lab.ts'
+import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { usedCandidate } from '../../node/network/paths/view.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
@@ -58,20 +58,17 @@ for _ in range(3):
 dist.destroy_process_group()
 `
 
-const environments = tempFolder()
-test.after.always(environments.remove)
-
 async function up(
   t: ExecutionContext,
   options: Omit<Parameters<typeof Stage.up>[0], 'requesters'>,
-  wheels = ''
+  packages = indexOf('')
 ): Promise<Stage> {
   const stage = await Stage.up({
     requesters: 1,
     seed: 61,
     memoryMib: 1500,
     ...options,
-    env: (...node) => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: environments.path, ...options.env?.(...node) })
+    env: (...node) => ({ ...packages, ...options.env?.(...node) })
   })
   t.teardown(() => stage.down())
   return stage
@@ -127,12 +124,12 @@ it(`${NEEDS} without streams, a job whose providers cannot be joined names UDP`,
 
 it(`${NEEDS} torchrun and Gloo over streams and WireGuard`, async (t) => {
   t.timeout(DOWNLOAD_MS)
-  const stage = await up(t, MIXED, await downloadWheels(TORCH))
+  const stage = await up(t, MIXED, await keptEnvironments('streams', await downloadWheels(TORCH)))
   t.deepEqual(await run(t, stage, GLOO, RANKS), { tls: 4, wireguard: 2 })
 })
 
 it(`${NEEDS} torchrun and Gloo through a relay`, async (t) => {
   t.timeout(DOWNLOAD_MS)
-  const stage = await up(t, BLOCKED, await downloadWheels(TORCH))
+  const stage = await up(t, BLOCKED, await keptEnvironments('streams', await downloadWheels(TORCH)))
   t.deepEqual(await run(t, stage, GLOO, RANKS), { 'libp2p relay': 2 })
 })

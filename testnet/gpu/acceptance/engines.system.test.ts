@@ -11,10 +11,10 @@ import {
   cached,
   downloadModel,
   downloadWheels,
-  indexOf,
   isOnOffer,
   pythonOfJobs
 } from '../../../node/lease/environment/_downloads.ts'
+import { keptEnvironments } from '../../../node/lease/environment/_kept.ts'
 import { takeIndexes } from '../../../node/lease/environment/packages/indexes.ts'
 import type { Site } from '../../rootless/site.ts'
 import { HAS_GPU, providerSettings, test } from './_providers.ts'
@@ -26,6 +26,7 @@ const GET_GGUF = join(import.meta.dirname, '../../examples/serve/get_model.py')
 const LLAMA_CUDA_INDEX = 'https://xorbitsai.github.io/xllamacpp/whl/cu128'
 
 interface Engine {
+  name: string
   requirements: string
   /** The folders with its wheels and with the model. The node itself downloads nothing from outside. */
   wheels: string
@@ -36,13 +37,13 @@ function requirementsIn(file: string): string {
   return takeIndexes(readFileSync(join(PROGRAMS, file), 'utf8')).text
 }
 
-async function expectAnswer(t: ExecutionContext, site: Site, { requirements, wheels, model }: Engine): Promise<void> {
-  const files = Object.fromEntries(readdirSync(model).map((name) => [name, readFileSync(join(model, name))]))
+async function expectAnswer(t: ExecutionContext, site: Site, engine: Engine): Promise<void> {
+  const { name, requirements, wheels, model } = engine
+  const files = Object.fromEntries(readdirSync(model).map((file) => [file, readFileSync(join(model, file))]))
   const hub = await testHub({ [MODEL]: { commit: 'c0'.repeat(20), files } })
   t.teardown(() => hub.close())
-  // An environment of its own, since a cached one may have another build of the same version.
-  const own = { SWARM_MODEL_HUB: hub.url, SWARM_ENVIRONMENTS_DIR: join(site.folder, 'environments') }
-  const provider = await site.root('server', { env: { ...providerSettings(0), ...indexOf(wheels), ...own } })
+  const packages = await keptEnvironments(name, wheels)
+  const provider = await site.root('server', { env: { ...providerSettings(0), ...packages, SWARM_MODEL_HUB: hub.url } })
   await provider.write({ 'engine.txt': requirements })
   await provider.start()
   const flags = ['--requirements', 'engine.txt', ...(HAS_GPU ? ['--gpus', '1'] : [])]
@@ -77,7 +78,7 @@ test(`${WHERE} llama.cpp answers`, '', async (t, site) => {
   const model = await cached('smollm2-GGUF', readFileSync(GET_GGUF, 'utf8'), async (folder, cancelSignal) => {
     await execa(await pythonOfJobs(), [GET_GGUF, folder], { cancelSignal })
   })
-  await expectAnswer(t, site, { requirements, wheels, model })
+  await expectAnswer(t, site, { name: 'llama', requirements, wheels, model })
 })
 
 test(`${WHERE} vLLM answers`, VLLM_NEEDS, async (t, site) => {
@@ -86,5 +87,5 @@ test(`${WHERE} vLLM answers`, VLLM_NEEDS, async (t, site) => {
     downloadWheels(requirements),
     downloadModel(MODEL, /^[^/]+\.(json|safetensors)$/)
   ])
-  await expectAnswer(t, site, { requirements, wheels, model })
+  await expectAnswer(t, site, { name: 'vllm', requirements, wheels, model })
 })
