@@ -30,7 +30,7 @@ if (together.length > 1) await declareAll(together, Number(process.env['TEST_FIL
 async function declareAll(files: string[], atOnce: number): Promise<void> {
   let file = first
   const declarations: Array<() => void> = []
-  const inTurn = takeTurns(atOnce)
+  const withSlot = limitConcurrentFiles(atOnce)
   /** Adds the file to the titles of its tests. ava-main.ts prints them like those of other files. */
   const named = <T extends object>(chain: T, isHook = false): T =>
     new Proxy(chain, {
@@ -41,7 +41,7 @@ async function declareAll(files: string[], atOnce: number): Promise<void> {
       apply: (target, self, args: unknown[]) => {
         const [title, body] = args
         if (typeof title === 'string') args[0] = `${file}: ${title}`
-        if (typeof body === 'function' && !isHook) args[1] = inTurn(file, body as Body)
+        if (typeof body === 'function' && !isHook) args[1] = withSlot(file, body as Body)
         declarations.push(() => Reflect.apply(target as Test, self, args))
       }
     })
@@ -52,24 +52,24 @@ async function declareAll(files: string[], atOnce: number): Promise<void> {
   for (const declare of declarations) declare()
 }
 
-/** Returns a wrapper that makes a test wait for the turn of its file. A turn lasts until none of the file's tests runs any more. */
-function takeTurns(atOnce: number): (file: string, body: Body) => Body {
-  const turns = new Map<string, { tests: number; begun: PromiseWithResolvers<void> }>()
+/** Returns a wrapper that makes a test wait until its file has a slot. A file keeps it until its last test has ended. */
+function limitConcurrentFiles(atOnce: number): (file: string, body: Body) => Body {
+  const slots = new Map<string, { tests: number; begun: PromiseWithResolvers<void> }>()
   const begin = (): void => {
-    for (const { begun } of [...turns.values()].slice(0, atOnce)) begun.resolve()
+    for (const { begun } of [...slots.values()].slice(0, atOnce)) begun.resolve()
   }
   return (file, body) =>
     async (t, ...args) => {
-      const turn = turns.get(file) ?? { tests: 0, begun: Promise.withResolvers<void>() }
-      turns.set(file, turn)
-      turn.tests++
+      const slot = slots.get(file) ?? { tests: 0, begun: Promise.withResolvers<void>() }
+      slots.set(file, slot)
+      slot.tests++
       t.teardown(() => {
-        if (--turn.tests === 0) turns.delete(file)
+        if (--slot.tests === 0) slots.delete(file)
         // Timers and sockets of other files get their share first.
         setImmediate(begin)
       })
       begin()
-      await turn.begun.promise
+      await slot.begun.promise
       await body(t, ...args)
     }
 }
